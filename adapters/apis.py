@@ -101,7 +101,8 @@ async def serve_all_apis(
     apps = {make: make(installation, limits) for make in dict.fromkeys(API_FACTORIES.values())}
     if around is not None:
         apps = {make: around(app) for make, app in apps.items()}
-    apis = {path: apps[make] for path, make in API_FACTORIES.items()}
+    guard = installation.commits.guard_api
+    apis = {path: guard(path, apps[make]) for path, make in API_FACTORIES.items()}
     async with (
         installation.run_background_tasks(),
         serve_asgi_apps(settings, apis, ending=installation.arrivals.close) as url,

@@ -6,6 +6,7 @@ from datetime import date
 from typing import Literal
 
 import msgspec
+from msgspec import UNSET, UnsetType
 
 from axis.proxy import DIRECT, is_listed, parse_proxy_setting
 
@@ -54,6 +55,7 @@ class BackupSettings(SettingsSection, frozen=True):
     """Settings for ``axis backup``, and for the alerts about it."""
 
     path: str = ""  #: folder of the backup, on a server at another site
+    synchronous: bool | UnsetType = UNSET  #: commits wait for the backup; ``axis setup`` applies it
     generations: int = 7  #: number of database backups to keep, besides the last verified one
     files_minutes: float = 15.0  #: maximum age of the copy of the files
     database_hours: float = 30.0  #: maximum age of the newest database backup

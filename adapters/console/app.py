@@ -40,6 +40,7 @@ from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import DocumentAccess, record_access
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import ConsoleUser, authenticate_session, require_csrf_token
+from axis.services.installation.commits import use_unblocked_engine
 from axis.services.installation.resources import open_sealer_if_readable
 
 log = logging.getLogger(__name__)
@@ -77,6 +78,10 @@ class ConsoleApp:
                 raise AxisError("http.method", expected="GET, HEAD", got=scope["method"][:20])
             await serve_static_file(path.removeprefix("/static/")).send(send, with_body=with_body)
             return
+        commits = self._installation.commits
+        if commits.is_blocked and (scope["method"] != "POST" or path in ("/signin", "/signout")):
+            await self._fallback(scope, receive, send)
+            return
         request = self._build_request(scope, path)
         response: ConsoleResponse | FileDownload
         try:
@@ -84,16 +89,32 @@ class ConsoleApp:
             if "lang" in request.query and scope["method"] == "GET":
                 response = self._switch_language(request)
             else:
-                response = await self._dispatch(request, scope, receive)
+                response = await commits.guard(self._dispatch, request, scope, receive)
         except asyncio.CancelledError:
             raise
         except Exception as error:
+            if commits.is_blocked:  # the error page's menu needs a free connection
+                request.installation = self._fallback_services
             response = self._build_error_response(request, error)
         if isinstance(response, FileDownload):
             render_error = partial(self._build_error_response, request)
             await self._downloads.send(response, receive, send, render_error, with_body=with_body)
         else:
             await response.send(send, with_body=with_body)
+
+    @cached_property
+    def _fallback(self) -> ConsoleApp:
+        """The console for reading while commits are blocked, with threads of its own."""
+        return ConsoleApp(self._fallback_services, self._limits)
+
+    @cached_property
+    def _fallback_services(self) -> GatewayServices:
+        """Services that commit sessions and the access log on the primary server alone."""
+        shared = self._installation
+        local = use_unblocked_engine(shared.engine, RENDER_THREADS)
+        services = GatewayServices(shared.settings, shared.cleanups.enter_context(local))
+        shared.cleanups.push_async_exit(services.cleanups)
+        return services
 
     def _record_access(self, entry: DocumentAccess) -> Future[None]:
         """Write an access log entry in another thread while the page is rendered."""

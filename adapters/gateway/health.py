@@ -45,6 +45,8 @@ class _ReadinessProbe:
 
     async def get_problems(self) -> dict[str, str]:
         """Return the readiness problems by component, or an empty dict if there are none."""
+        if self._installation.commits.is_blocked:
+            return {"database": "store.commits-blocked"}
         async with self._turn:
             if time.monotonic() - self._checked_at >= _CACHE_TTL_S:
                 self._problems = await self._check()
@@ -97,10 +99,8 @@ def make_readiness_app(installation: GatewayServices, _limits: GatewayRateLimite
     async def app(scope: Scope, _receive: Receive, send: Send) -> None:
         _check_request(scope)
         problems = await readiness.get_problems()
-        is_local = (
-            get_client_address(scope).startswith(_LOOPBACK_PREFIXES)
-            and not scope["state"]["from_proxy"]
-        )
+        # Behind a trusted proxy, this is the address that the proxy has reported.
+        is_local = get_client_address(scope).startswith(_LOOPBACK_PREFIXES)
         await _send_probe_response(send, problems, shows=is_local)
 
     return app

@@ -30,6 +30,7 @@ from adapters.gateway.batching import BatchExecutor
 from adapters.gateway.broker import BrokerConnection
 from adapters.gateway.callers import CallerAuthenticator
 from adapters.gateway.calls import SystemActivityRecorder
+from adapters.gateway.commits import CommitMonitor
 from adapters.gateway.connection_checks import PendingConnectionChecks
 from adapters.gateway.content import ContentCache
 from adapters.gateway.offices import GatewayDirectoryCache
@@ -131,6 +132,7 @@ class GatewayServices:
         self.cleanups = AsyncExitStack()  #: run when the gateway stops
         self.signin_failures = SigninFailureRecorder(engine)
         self.cleanups.callback(self.signin_failures.flush)
+        self.commits = CommitMonitor(settings.database_url)
         self.appends = UploadAppendTracker()
         self.callers = CallerAuthenticator(engine, self.read_access_key)
         self.calls = SystemActivityRecorder(engine)
@@ -220,7 +222,7 @@ class GatewayServices:
         RabbitMQ gets a moment to connect, so that the first callers after a restart are served.
         """
         works = (
-            *(self.broker.run, self.verdicts.run, self.arrivals.run),
+            *(self.broker.run, self.verdicts.run, self.arrivals.run, self.commits.run),
             partial(self.calls.run, self.in_thread),
             partial(self.connection_checks.run, self.in_thread),
         )

@@ -7,11 +7,13 @@ import signal
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from axis import VIETNAM_TIMEZONE
 from axis.commands.support.output import print_message
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
@@ -81,16 +83,37 @@ def verify(session: CommandSession) -> None:
     """
     from axis.operations.backup.generations import verify_generation
 
-    print_message("verified the backup {name}", name=verify_generation(*_open_backup(session)))
+    def print_end(at: datetime) -> None:
+        time = at.astimezone(VIETNAM_TIMEZONE).isoformat()
+        print_message("the restored database has all commits up to {time}", time=time)
+
+    name = verify_generation(*_open_backup(session), report_end=print_end)
+    print_message("verified the backup {name}", name=name)
+
+
+@backup.command
+@click.pass_obj
+@prepare_process()
+def repair(session: CommandSession) -> None:
+    """Catch up after an outage: replace a lost replication slot, and run overdue backups.
+
+    \b
+    Examples:
+      axis backup repair
+      AXIS_BACKUP_PATH=/srv/backup axis backup repair
+    """
+    from axis.operations.backup.repair import repair_backup
+
+    repair_backup(*_open_backup(session))
 
 
 def _open_backup(session: CommandSession) -> tuple[BackupFolder, Path | None]:
     """Return the backup and the settings file. Root stays root, unlike in other commands."""
-    from axis.operations.backup.folder import BackupFolder
+    from axis.operations.backup.share import open_share
     from axis.settings import load_settings
 
     config = session.find_settings_file()
     settings = load_settings(config)
     if not settings.backup.path:
         raise AxisError("backup.unconfigured")
-    return BackupFolder(settings.path(settings.backup.path), settings), config
+    return open_share(settings), config

@@ -24,6 +24,9 @@ from axis.store.tables.ledger import (
 from axis.store.tables.webhooks import WEBHOOK_HEALTH
 from axis.structs import prepare_struct_type
 
+#: The name of the backup's replication slot, and of its receiver as a synchronous standby.
+BACKUP_SLOT: Final = "axis_backup"
+
 
 class PostgresServerInfo(NamedTuple):
     """The version, connection usage and settings of a PostgreSQL server."""
@@ -72,12 +75,37 @@ def select_slot_lags(connection: sa.Connection) -> dict[str, int | None]:
     return {row[0]: row[1] for row in connection.execute(sa.text(query))}
 
 
+class BackupSlotState(NamedTuple):
+    """The progress of the backup's replication slot, as byte positions in the WAL."""
+
+    written: int
+    received: int
+    is_bounded: bool  #: the server drops the slot's WAL before its disk is full
+
+
+def select_backup_slot(connection: sa.Connection) -> BackupSlotState | None:
+    """Return the state of the backup's slot in PostgreSQL, or None if it has none."""
+    query = """select (pg_current_wal_flush_lsn() - '0/0')::bigint,
+        coalesce(restart_lsn - '0/0', 0)::bigint, current_setting('max_slot_wal_keep_size') <> '-1'
+        from pg_replication_slots where slot_name = :slot"""
+    row = connection.execute(sa.text(query), {"slot": BACKUP_SLOT}).first()
+    return BackupSlotState(*row) if row else None
+
+
+def are_commits_blocked(connection: sa.Connection) -> bool:
+    """Return whether commits are waiting for a standby, or would wait for an absent backup."""
+    standbys = select_synchronous_standbys(connection)
+    if standbys == BACKUP_SLOT and select_slot_lags(connection).get(BACKUP_SLOT) is None:
+        return True
+    return bool(standbys) and count_blocked_commits(connection) > 0
+
+
 def count_blocked_commits(connection: sa.Connection) -> int:
-    """Count the commits that have waited for a synchronous standby for over ten seconds."""
+    """Count the commits that have waited for a synchronous standby for over five seconds."""
     if connection.dialect.name != "postgresql":
         return 0
     query = """select count(*) from pg_stat_activity where datname = current_database()
-        and wait_event = 'SyncRep' and query_start < clock_timestamp() - interval '10 s'"""
+        and wait_event = 'SyncRep' and query_start < clock_timestamp() - interval '5 s'"""
     return int(connection.scalar(sa.text(query)))
 
 

@@ -134,10 +134,10 @@ def find_session(connection: sa.Connection, digest: bytes) -> SessionRecord | No
 
 
 def touch_session(connection: sa.Connection, digest: bytes, *, at: datetime) -> None:
-    """Update the time at which a session was last used."""
-    connection.execute(
-        sa.update(CONSOLE_SESSION).where(CONSOLE_SESSION.c.digest == digest).values(seen_at=at)
-    )
+    """Update the time at which a session was last used, unless another request is doing so."""
+    key = CONSOLE_SESSION.c.digest
+    unlocked = sa.select(key).where(key == digest).with_for_update(skip_locked=True)
+    connection.execute(sa.update(CONSOLE_SESSION).where(key.in_(unlocked)).values(seen_at=at))
 
 
 def delete_session(connection: sa.Connection, digest: bytes) -> None:

@@ -78,13 +78,17 @@ def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
 
 
 @contextmanager
-def use_local_commits(engine: sa.Engine) -> Iterator[sa.Engine]:
+def use_local_commits(
+    engine: sa.Engine, *, pool_size: int = 1, **parameters: str
+) -> Iterator[sa.Engine]:
     """Yield an engine for the same database whose commits do not wait for a standby or backup."""
     if engine.dialect.name != "postgresql":
         yield engine
         return
     url = engine.url.render_as_string(hide_password=False)
-    local = _open_postgresql(url, {"synchronous_commit": "local"}, pool_size=1)
+    local = _open_postgresql(
+        url, {"synchronous_commit": "local", **parameters}, pool_size=pool_size
+    )
     try:
         yield local
     finally:

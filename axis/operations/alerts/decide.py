@@ -52,7 +52,12 @@ _SERVER_DOWN: Final[Mapping[str, frozenset[str]]] = {
 #: The alarms that follow from each cause, whose own alert is enough.
 CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "doctor.disk-full": _INTAKE_STOPPED
-    | {"body.store-unavailable", "doctor.backup-disk", "doctor.broker-alarm"},
+    | {"body.store-unavailable", "doctor.backup-disk", "doctor.broker-alarm"}
+    | {"doctor.backup-unreachable"},
+    "doctor.backup-unreachable": frozenset(
+        {"doctor.backup-disk", "doctor.backup-overdue", "doctor.slot-behind"}
+        | {"doctor.commits-blocked"}
+    ),
     "doctor.commits-blocked": _LEDGER_STOPPED
     | {"doctor.backup-disk", "doctor.backup-overdue", "doctor.slot-behind", "doctor.notary-behind"}
     | {"doctor.backlog", "doctor.packages-unjudged", "doctor.untold"},

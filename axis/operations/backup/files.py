@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import filecmp
+import logging
 import os
 import shutil
 import time
@@ -22,13 +23,17 @@ from axis.settings import RUNNING_SETTINGS_FILE
 from axis.store.bodies.disk import INCOMING_FOLDER, UPLOADS_FOLDER
 from axis.structs import prepare_struct_type
 
+log = logging.getLogger(__name__)
+
 #: Entries of the home that are recreated when needed, or belong to trial installations.
 _TRANSIENT_NAMES: Final = (
-    *(RUNNING_SETTINGS_FILE, "rabbitmq", "gateway"),
+    *(RUNNING_SETTINGS_FILE, "rabbitmq", "gateway", "metrics"),
     *("agents", "bench", "chaos", "cluster", "demo", "ready"),
 )
 _CHANGING_NAMES: Final = (INCOMING_FOLDER, UPLOADS_FOLDER, "checkpoint")
 _SECRET_PATTERNS: Final = ("*.key", "*.key.*", "*.secret")
+#: The limit for all files in the home that no setting accounts for, such as a peer's token.
+_OTHER_FILES_BYTES: Final = 16 * 1024 * 1024
 #: Allows for a file server whose clock differs, and for coarse file times.
 _CLOCK_TOLERANCE_S: Final = 60
 
@@ -170,14 +175,29 @@ def _iter_single_files(backup: BackupFolder, config: Path | None) -> Iterator[Pa
     for section in msgspec.to_builtins(settings).values():
         values = section.values() if isinstance(section, dict) else ()
         found += [settings.path(value) for value in values if isinstance(value, str)]
+    reports = (entry.folder for entry in settings.reports.schedule)
+    own = ("secrets", "reports", f"{settings.witness.records}-wal", *reports)
+    named = {*found, *map(settings.path, own)} - {settings.path("")}
     for top in ("", trust.anchors, trust.intermediates, trust.crls, trust.authority):
         for folder, folders, names in os.walk(settings.path(top)):
             folders[:] = [name for name in folders if Path(folder, name) not in skipped]
             found += [Path(folder, name) for name in names if not name.startswith(".")]
-    for path in found:
+    others = []
+    for path in set(found) - skipped:
         is_database = backup.sqlite and str(path).startswith(str(backup.sqlite))
-        if path not in skipped and not is_database and os.path.isfile(path):  # noqa: PTH113
+        if is_database or not os.path.isfile(path):  # noqa: PTH113
+            continue
+        if named & {path, *path.parents} or any(map(path.match, _SECRET_PATTERNS)):
             yield path
+        else:
+            with suppress(FileNotFoundError):
+                others.append((path.stat().st_size, path))
+    room = _OTHER_FILES_BYTES
+    for size, path in sorted(others):  # tokens and certificates are small, so they come first
+        if (room := room - size) < 0:
+            log.warning("the backup leaves out %s and all larger unknown files", path)
+            return
+        yield path
 
 
 def _is_in(path: Path, versions: list[Path]) -> bool:

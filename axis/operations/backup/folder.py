@@ -6,6 +6,7 @@ as each in turn, so that neither can make it read or write somebody else's files
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import os
 import pwd
@@ -22,6 +23,8 @@ from axis.settings import Settings
 ROOT_ACCOUNT: Final = pwd.getpwuid(0)
 #: The name of a generation, which is the time at which it was complete.
 TIMESTAMP_FORMAT: Final = "%Y%m%dT%H%M%S.%fZ"
+#: A file in the home that exists from a new start of the WAL stream until the next generation.
+INTERRUPTION_MARKER: Final = ".backup-interrupted"
 
 
 def create_timestamp() -> str:
@@ -67,7 +70,8 @@ def hold_folder_lock(folder: Path) -> Iterator[None]:
         yield
 
 
-def _find_account(name: str) -> pwd.struct_passwd:
+def find_account(name: str) -> pwd.struct_passwd:
+    """Return the account with this name for root, and their own account for other users."""
     try:
         return pwd.getpwnam(name) if os.getuid() == 0 else pwd.getpwuid(os.getuid())
     except KeyError as error:
@@ -80,15 +84,15 @@ class BackupFolder:
     def __init__(self, path: Path, settings: Settings, owner: str = "root") -> None:
         """Locate the backup. ``owner`` is the service's account if the home does not tell."""
         if not path.is_dir():
-            raise AxisError("backup.folder", path=str(path))
+            raise AxisError("backup.folder", path=str(path), reason=os.strerror(errno.ENOENT))
         self.path, self.settings = path.absolute(), settings
         self.files, self.base, self.wal = (self.path / name for name in ("files", "base", "wal"))
         self.content = self.files / "content"
         home, url = settings.path(""), settings.database_url
         self.sqlite = Path(url.partition(":///")[2]) if url.startswith("sqlite") else None
         is_owned = home.exists() and home.stat().st_uid != 0
-        self.service = _find_account(home.owner() if is_owned else owner)
-        self.database_account = self.service if self.sqlite else _find_account("postgres")
+        self.service = find_account(home.owner() if is_owned else owner)
+        self.database_account = self.service if self.sqlite else find_account("postgres")
 
     @contextmanager
     def open_generations(self) -> Iterator[list[Path]]:
@@ -108,7 +112,7 @@ class BackupFolder:
             yield
 
     def close_wal(self) -> None:
-        """Move the WAL of a history that a restore has ended into a folder with a timestamp."""
+        """Move the WAL that a restore or an outage has ended into a folder with a timestamp."""
         (closing := self.wal / ".closing").mkdir(exist_ok=True)  # after a crash, the move continues
         for segment in list(self.wal.glob("[0-9]*[!Z]")):
             segment.rename(closing / segment.name)

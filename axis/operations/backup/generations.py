@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from datetime import datetime
 from pathlib import Path
@@ -16,7 +16,12 @@ from axis.durable import sync_file, sync_folder, write_durably
 from axis.errors import AxisError
 from axis.ledger.tokenuri import is_token_uri
 from axis.operations.backup import files, postgresql
-from axis.operations.backup.folder import BackupFolder, act_as, create_timestamp
+from axis.operations.backup.folder import (
+    INTERRUPTION_MARKER,
+    BackupFolder,
+    act_as,
+    create_timestamp,
+)
 from axis.services.audit.consistency import InvariantViolation, check_consistency
 from axis.services.installation.resources import open_body_store, open_sealer, use_database
 from axis.services.ledger.rollback import find_rollback
@@ -40,10 +45,7 @@ def create_generation(backup: BackupFolder, config: Path | None) -> str:
     Raises:
         AxisError: the axis is stopped. Its database must not displace complete generations.
     """
-    files.back_up_files(backup, config)
-    with backup.open_files(), use_database(backup.settings.database_url) as engine:
-        if stop := find_rollback(engine, backup.settings):
-            raise stop
+    require_current_database(backup, config)
     with backup.open_generations() as generations:
         # Only a complete generation gets a name. The next run clears what a crash leaves here.
         with _open_scratch_folder(backup.base) as scratch:
@@ -56,6 +58,8 @@ def create_generation(backup: BackupFolder, config: Path | None) -> str:
             generations.append(new.rename(backup.base / create_timestamp()))
             sync_folder(backup.base)
             files.back_up_files(backup, config, is_full=True)
+            with act_as(backup.service):
+                backup.settings.path(INTERRUPTION_MARKER).unlink(missing_ok=True)
             backup.record_success("database")
             verified = [path for path in generations if (path / "verified").exists()]
             kept = sorted({*generations[-backup.settings.backup.generations :], *verified[-1:]})
@@ -68,8 +72,23 @@ def create_generation(backup: BackupFolder, config: Path | None) -> str:
     return kept[-1].name
 
 
-def verify_generation(backup: BackupFolder, config: Path | None) -> str:
+def require_current_database(backup: BackupFolder, config: Path | None) -> None:
+    """Copy the files, and refuse another installation's backup or a rolled-back database."""
+    files.back_up_files(backup, config)
+    with backup.open_files(), use_database(backup.settings.database_url) as engine:
+        if stop := find_rollback(engine, backup.settings):
+            raise stop
+
+
+def verify_generation(
+    backup: BackupFolder,
+    config: Path | None,
+    *,
+    report_end: Callable[[datetime], None] | None = None,
+) -> str:
     """Restore the newest generation in a scratch folder, check it, and return its name.
+
+    ``report_end`` receives the time up to which the restored database has all commits.
 
     Raises:
         AxisError: the backup cannot be restored, or its ledger, content or keys are damaged.
@@ -84,6 +103,8 @@ def verify_generation(backup: BackupFolder, config: Path | None) -> str:
         try:
             scratch = stack.enter_context(_open_scratch_folder(backup.base))
             with open_restored_database(backup, generation, scratch / "data") as url:
+                if report_end:
+                    report_end(postgresql.find_replay_end(backup, generation, url))
                 files.back_up_files(backup, config)  # the replayed WAL refers to the latest files
                 with act_as(backup.service), _open_scratch_folder(backup.files) as home:
                     with backup.open_files():

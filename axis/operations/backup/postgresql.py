@@ -38,11 +38,15 @@ _PRIVATE_OPTIONS: Final = (
 )
 
 
+def run_query(backup: BackupFolder, statement: str) -> str:
+    """Run a statement over the backup's connection, and return the rows as text."""
+    return _run(backup, "*", "psql", "-XAtw", "-d", "postgres", "-c", statement)
+
+
 def create_base_backup(backup: BackupFolder, generation: Path) -> None:
     """Write a self-contained base backup, and note the server's data folder."""
     query = "select setting from pg_settings where name = 'data_directory'"  # for superusers only
-    answer = _run(backup, "*", "psql", "-XAtw", "-d", "postgres", "-c", query)
-    write_durably(generation / "data-folder", answer.strip().encode())
+    write_durably(generation / "data-folder", run_query(backup, query).strip().encode())
     _run(backup, "*", "pg_basebackup", "-w", "--checkpoint=fast", "-D", generation / "data")
 
 

@@ -2,22 +2,31 @@
 
 from __future__ import annotations
 
+import errno
+import os
 from pathlib import Path
 from typing import Final
 
+from msgspec import UNSET
+
 from axis.errors import AxisError
+from axis.operations.backup.folder import INTERRUPTION_MARKER
+from axis.operations.backup.share import PROBE_TIMEOUT_S, inspect_share
 from axis.operations.doctor.disks import (
     VOLATILE_FILE_SYSTEMS,
     get_file_system_type,
-    get_free_space,
     is_network_file_system,
 )
 from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.services.installation.alarms import find_check_result
 from axis.store.checks import (
+    BACKUP_SLOT,
+    BackupSlotState,
     PostgresServerInfo,
-    count_blocked_commits,
+    are_commits_blocked,
     find_privilege_mismatches,
     find_tables_without_trigger,
+    select_backup_slot,
     select_server_info,
     select_slot_lags,
     select_synchronous_standbys,
@@ -34,6 +43,9 @@ from axis.store.errors import SchemaOutdatedError
 _MIN_POSTGRES_VERSION: Final = 150000
 _REPLICATING_COMMITS: Final = frozenset({"on", "remote_apply"})
 _MAX_CONNECTION_USAGE: Final = 0.85
+_WAL_SEGMENT_BYTES: Final = 16 * 1024 * 1024
+#: A stream that needs longer to store a commit has stalled, however little traffic there is.
+_MAX_STREAM_DELAY_S: Final = 45
 
 
 def check_database_health(context: CheckContext, findings: CheckFindings) -> None:
@@ -75,7 +87,7 @@ def check_durability(context: CheckContext, findings: CheckFindings) -> None:
     hosts = context.engine.url.normalized_query.get("host", ())
     is_cluster = "," in ",".join(hosts or [context.engine.url.host or ""])
     # Patroni sets "*" while it has no standby, and then the backup receiver counts as one.
-    has_quorum = bool(standbys) and "*" not in standbys and "axis_backup" not in standbys
+    has_quorum = bool(standbys) and "*" not in standbys and BACKUP_SLOT not in standbys
     if is_cluster and not (has_quorum and values["synchronous_commit"] in _REPLICATING_COMMITS):
         findings.add(AxisError("doctor.replication-unsafe"))
     for setting, value in values.items():
@@ -107,30 +119,65 @@ def check_durability(context: CheckContext, findings: CheckFindings) -> None:
         )
 
 
-def check_backup(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that the backup is recent and verified, and that no replication slot falls behind."""
+def check_replication(context: CheckContext, findings: CheckFindings) -> None:
+    """Check commits and replication slots, without accessing the backup folder."""
     settings, limits = context.settings, context.settings.backup
+    if context.engine.name != "postgresql":
+        return
     with transaction(context.engine) as connection:
-        lags, is_blocked = select_slot_lags(connection), count_blocked_commits(connection) > 0
-    if is_blocked:
-        findings.add(AxisError("doctor.commits-blocked"))
-    for slot, lag in lags.items():
+        if are_commits_blocked(connection):
+            findings.add(AxisError("doctor.commits-blocked"))
+        lags, slot = select_slot_lags(connection), select_backup_slot(connection)
+        is_synchronous = select_synchronous_standbys(connection) == BACKUP_SLOT
+    is_missing = not slot and settings.gateway.url.startswith("https:")  # a trial needs no stream
+    is_broken = limits.path and (is_missing or settings.path(INTERRUPTION_MARKER).exists())
+    if is_broken or (slot and _is_stalled(slot, context, findings)):
+        lags[BACKUP_SLOT] = None
+    for name, lag in lags.items():
         if lag is None or lag > limits.wal_bytes:
-            findings.add(AxisError("doctor.slot-behind", slot=slot))
+            findings.add(AxisError("doctor.slot-behind", slot=name))
+    if slot and not slot.is_bounded:
+        findings.add(AxisError("doctor.slot-unbounded"))
+    if limits.path and limits.synchronous not in (UNSET, is_synchronous):
+        findings.add(AxisError("doctor.backup-mode"))
+    elif limits.synchronous is UNSET and is_synchronous:
+        findings.add(AxisError("doctor.backup-synchronous"))
+
+
+def _is_stalled(slot: BackupSlotState, context: CheckContext, findings: CheckFindings) -> bool:
+    """Note the WAL's position, and keep it in the scheduler's results until the backup has it."""
+    previous, now = find_check_result(context.engine, "replication"), int(context.now().timestamp())
+    facts = previous.facts if previous else {}
+    position, since = (int(facts.get(name) or 0) for name in ("wal_position", "wal_time"))
+    if not slot.received < position <= slot.written or since > now:
+        position, since = slot.written, now
+    findings.note(wal_position=position, wal_time=since)
+    return now - since > _MAX_STREAM_DELAY_S
+
+
+def check_backup(context: CheckContext, findings: CheckFindings) -> None:
+    """Check that the backup folder works, and that the backup is recent and verified."""
+    settings, limits = context.settings, context.settings.backup
     findings.note(path=limits.path or "none")
     if not limits.path:
-        if settings.gateway.url.startswith("https:"):  # a trial has no public address
+        # A trial has no public address.
+        if settings.gateway.url.startswith("https:") and not settings.is_drill:
             findings.add(AxisError("doctor.backup-unconfigured"))
         return
-    if (free := get_free_space(settings.path(limits.path)).free_bytes) < settings.intake.free_bytes:
+    share = inspect_share(settings, min(settings.doctor.answer_s * 0.75, PROBE_TIMEOUT_S))
+    if share.problem or share.free_bytes < _WAL_SEGMENT_BYTES:
+        reason = share.problem or os.strerror(errno.ENOSPC)
+        raise AxisError("doctor.backup-unreachable", path=limits.path, reason=reason)
+    if (free := share.free_bytes) < settings.intake.free_bytes:
         findings.add(AxisError("doctor.backup-disk", path=limits.path, free_mb=free // 1_000_000))
     for step, command, limit_s in (
         ("files", "axis backup files", limits.files_minutes * 60),
         ("database", "axis backup", limits.database_hours * 3600),
         ("verification", "axis backup verify", limits.verification_days * 86400),
     ):
-        marker = settings.path(limits.path) / "files" / f"{step}.done"
-        if not marker.exists() or context.now().timestamp() - marker.stat().st_mtime > limit_s:
+        if step == "database" and settings.path(INTERRUPTION_MARKER).exists():
+            continue  # the slot's alert lasts until there is a new generation
+        if context.now().timestamp() - share.done_at.get(step, 0) > limit_s:
             findings.add(AxisError("doctor.backup-overdue", command=command, path=limits.path))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import pwd
 import re
@@ -24,6 +25,7 @@ from axis.errors import AxisError
 from axis.formats.bounded import SMALL_FILE_BYTES, check_file_size
 from axis.formats.spelling import fold_diacritics
 from axis.operations.backup.folder import act_as
+from axis.operations.backup.share import probe_folder
 from axis.settings import Settings
 from axis.trust.certificates import parse_certificates
 
@@ -77,9 +79,17 @@ def parse_backup_folder(text: str, *, is_new: bool, user: str = "axis") -> Path:
         raise AxisError("setup.backup-folder", path=text)
     if path == path.parent or any(map(path.is_relative_to, _UNSUITABLE_FOLDERS)):
         raise AxisError("setup.backup-folder", path=text)
+    if (problem := probe_folder(path).problem) not in ("", os.strerror(errno.ENOENT)):
+        raise AxisError("setup.backup-folder", path=f"{text}: {problem}")
     try:  # a file server may refuse to give folders to the services' accounts
         with TemporaryDirectory(dir=find_existing_folder(path)) as probe:
             shutil.chown(probe, user)
+            # A Windows share reports success, but keeps neither owners nor modes.
+            if (
+                Path(probe).stat().st_uid != pwd.getpwnam(user).pw_uid
+                or Path(probe).stat().st_mode & 0o077
+            ):
+                raise PermissionError(errno.EPERM, "it does not keep file owners and modes")
             with act_as(pwd.getpwnam(user)):
                 Path(probe, "probe").touch()
     except OSError as error:

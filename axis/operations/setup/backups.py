@@ -2,25 +2,38 @@
 
 from __future__ import annotations
 
+import errno
+import os
 import shlex
+import shutil
 from pathlib import Path
 from typing import Final
 
 import sqlalchemy as sa
+from msgspec import UNSET
 
 from axis.durable import create_folder, write_durably
 from axis.errors import AxisError
-from axis.operations.backup.folder import BackupFolder, create_private_folder, create_timestamp
+from axis.operations.backup.folder import (
+    INTERRUPTION_MARKER,
+    BackupFolder,
+    create_private_folder,
+    create_timestamp,
+)
+from axis.operations.backup.repair import is_stream_broken, restart_stream
+from axis.operations.backup.share import open_share, probe_folder, read_share_record
 from axis.operations.setup.machine import (
     LOCAL_UNITS,
     PACKAGED_UNITS,
     PROGRAM,
     is_successful,
+    read_settings,
     run_program,
     start_unit,
 )
-from axis.operations.setup.servers import find_cluster
+from axis.operations.setup.servers import LocalCluster, find_cluster
 from axis.settings import Settings
+from axis.store.checks import BACKUP_SLOT
 
 DEFAULT_FOLDER: Final = "/srv/backup"
 _CONNECTION_FILE: Final = Path("/etc/axis/wal.env")
@@ -28,21 +41,20 @@ _HEADER: Final = (
     "# axis setup rewrites this file from [database] url, unless you delete this line.\n"
 )
 _JOBS: Final = ("axis-backup-files", "axis-backup", "axis-backup-verify")
+_REPAIR: Final = "axis-backup-repair"
+_WAL_OVERRIDE: Final = LOCAL_UNITS / "axis-wal.service.d/backup-folder.conf"
 
 
 def start_backups(settings: Settings) -> None:
     """Point the units to the backup folder, copy the files, and stream the write-ahead log."""
     folder = settings.path(settings.backup.path)
-    used = LOCAL_UNITS / "axis-wal.service.d/backup-folder.conf"
-    if used.exists() and f"={folder}\n" in used.read_text() and not (folder / "files").exists():
+    if (problem := probe_folder(folder).problem) not in ("", os.strerror(errno.ENOENT)):
+        raise AxisError("backup.folder", path=str(folder), reason=problem)
+    if _is_in_use(folder) and not (folder / "files").exists():
         raise AxisError("setup.backup-missing", path=str(folder))
     create_folder(folder)
-    backup = BackupFolder(folder, settings)
-    create_private_folder(backup.files, backup.service)
-    for unit in (*_JOBS, "axis-wal"):
-        override = build_override((PACKAGED_UNITS / f"{unit}.service").read_text(), folder)
-        write_durably(LOCAL_UNITS / f"{unit}.service.d/backup-folder.conf", override.encode())
-    run_program("systemctl", "daemon-reload")
+    backup = open_share(settings)
+    _write_overrides(settings)
     start_unit(_JOBS[0])  # it refuses another installation's folder before any WAL arrives there
     if not backup.sqlite:
         create_private_folder(backup.wal, backup.database_account)
@@ -54,12 +66,41 @@ def start_backups(settings: Settings) -> None:
         _stream_wal(backup)
 
 
+def release_commits(settings: Settings) -> None:
+    """Apply ``[backup] synchronous = false``, which must work while the backup server is down."""
+    if settings.backup.synchronous is False and (cluster := _find_synchronous_cluster(settings)):
+        cluster.query("alter system reset synchronous_standby_names; select pg_reload_conf()")
+
+
+def recommend_mode(settings: Settings) -> list[AxisError]:
+    """Return advice if commits wait for the backup, although no setting asks for that."""
+    is_inherited = settings.backup.synchronous is UNSET and _find_synchronous_cluster(settings)
+    return [AxisError("doctor.backup-synchronous")] if is_inherited else []
+
+
+def upgrade_backups(settings: Settings) -> list[AxisError]:
+    """Update the units and bound the slot, but keep the mode. Return advice or a failure."""
+    try:
+        if _is_in_use(settings.path(settings.backup.path)):
+            _write_overrides(settings)
+            if cluster := _find_own_cluster(settings):
+                _bound_slot(cluster)
+            run_program("systemctl", "try-restart", "--no-block", "axis-wal")
+        if is_successful("systemctl", "is-active", f"{_JOBS[0]}.timer"):
+            start_unit(f"{_REPAIR}.timer")
+        return recommend_mode(settings)
+    except AxisError as error:
+        return [error]
+
+
 def schedule_backups() -> None:
     """Take and verify a backup if one is due, and enable the timers.
 
     The axis must be running, because its notary completes the ledger's files after a restore.
     """
-    if not is_successful(PROGRAM, "doctor", "--only=backup"):  # repeats would displace old backups
+    is_interrupted = read_settings().path(INTERRUPTION_MARKER).exists()
+    # Needless repeats would displace old backups.
+    if is_interrupted or not is_successful(PROGRAM, "doctor", "--only=backup"):
         for job in _JOBS[1:]:
             start_unit(job)
     run_program("systemctl", "enable", "--now", *(f"{job}.timer" for job in _JOBS))
@@ -72,6 +113,43 @@ def build_override(unit: str, folder: Path) -> str:
         if DEFAULT_FOLDER in line:
             lines += [line.partition("=")[0] + "=", line.replace(DEFAULT_FOLDER, str(folder))]
     return "\n".join([*lines, ""])
+
+
+def _is_in_use(folder: Path) -> bool:
+    return _WAL_OVERRIDE.exists() and f"={folder}\n" in _WAL_OVERRIDE.read_text()
+
+
+def _write_overrides(settings: Settings) -> None:
+    share = read_share_record(settings)
+    for unit in (*_JOBS, _REPAIR, "axis-wal"):
+        text = build_override((PACKAGED_UNITS / f"{unit}.service").read_text(), Path(share.path))
+        if unit == "axis-wal" and share.mount not in ("", "/"):
+            text += f"ExecCondition=/bin/mountpoint -q {share.mount}\n"  # it may not be in fstab
+        if unit == _REPAIR and not settings.database_url.startswith("sqlite"):
+            text += "[Unit]\nWants=axis-wal.service\n"  # Restart= does not retry a failed mount
+        write_durably(LOCAL_UNITS / f"{unit}.service.d/backup-folder.conf", text.encode())
+    run_program("systemctl", "daemon-reload")
+
+
+def _find_synchronous_cluster(settings: Settings) -> LocalCluster | None:
+    cluster = find_cluster(settings.database_url)
+    standbys = cluster and cluster.query("show synchronous_standby_names")
+    return cluster if standbys == [BACKUP_SLOT] else None
+
+
+def _find_own_cluster(settings: Settings) -> LocalCluster | None:
+    """Return the local cluster, unless its settings would also affect other programs."""
+    cluster, name = find_cluster(settings.database_url), sa.make_url(settings.database_url).database
+    return cluster if cluster and cluster.list_databases() == {name} else None
+
+
+def _bound_slot(cluster: LocalCluster) -> None:
+    if cluster.query("show max_slot_wal_keep_size") == ["-1"]:
+        disk = shutil.disk_usage(Path(cluster.data, "pg_wal"))
+        size_mb = max(256, min(disk.total // 10, disk.free // 2) >> 20)
+        cluster.query(
+            f"alter system set max_slot_wal_keep_size = '{size_mb}MB'; select pg_reload_conf()"
+        )
 
 
 def _query(statement: str) -> str:
@@ -92,22 +170,17 @@ def _stream_wal(backup: BackupFolder) -> None:
     if not _CONNECTION_FILE.exists() or _CONNECTION_FILE.read_text().startswith(_HEADER):
         lines = (f"{k}={shlex.quote(str(v))}\n" for k, v in variables.items() if v)
         write_durably(_CONNECTION_FILE, "".join((_HEADER, *lines)).encode(), mode=0o600)
-    if not _query("select 1 from pg_replication_slots where slot_name = 'axis_backup'"):
-        # The server no longer has the WAL that would continue an earlier stream.
-        run_program("systemctl", "stop", "axis-wal")
-        with backup.open_generations():
-            if any(backup.wal.glob("[0-9]*[!Z]")):
-                backup.close_wal()
-        backup.record_success("database", is_successful=False)
-        # A slot that reserves no WAL yet would lose it in a crash before the next checkpoint.
-        _query("select pg_create_physical_replication_slot('axis_backup', true)")
+    run_program("systemctl", "stop", "axis-wal")
+    if is_stream_broken(backup, _query):
+        restart_stream(backup, _query)
     run_program("systemctl", "enable", "axis-wal")
     start_unit("axis-wal", "restart")
-    # Synchronous replication would also make other programs' commits wait for the backup.
-    if not cluster or cluster.list_databases() != {url.database}:
+    if not (cluster := _find_own_cluster(backup.settings)):
         return
+    _bound_slot(cluster)
     cluster.wait_for_backup_stream()
-    if cluster.query("show synchronous_standby_names") == [""]:
+    is_wanted = backup.settings.backup.synchronous is True
+    if is_wanted and cluster.query("show synchronous_standby_names") == [""]:
         cluster.query(
             "alter system set synchronous_standby_names = 'axis_backup'; select pg_reload_conf()"
         )

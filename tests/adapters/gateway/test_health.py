@@ -51,7 +51,7 @@ async def test_a_gateway_is_ready_while_its_servers_answer(
         # 2. RabbitMQ is unavailable.
         vhost = urlsplit(axis.settings.amqp.url).path[1:]
         rabbitmq.delete_vhost(vhost)
-        assert await _until(client, 503) == {"ok": False}
+        assert list((await _until(client, 503))["in_the_way"]) == ["broker"]
         rabbitmq.add_vhost(vhost)
         await _until(client, 200)
 

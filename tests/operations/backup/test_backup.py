@@ -33,8 +33,11 @@ from msgspec.structs import replace
 import cli
 from adapters.tools.servers.postgresql import PrivatePostgreSQL, find_postgresql
 from axis.errors import AxisError
+from axis.operations.alerts.watch import HealthMonitor
 from axis.operations.backup import files, generations, restore
+from axis.operations.backup.share import probe_folder
 from axis.operations.doctor.runner import run_checks
+from axis.operations.doctor.values import get_problem_status
 from axis.operations.embedded.ports import find_free_ports
 from axis.services.installation.key_files import create_notary_key
 from axis.services.installation.resources import open_body_store, open_sealer
@@ -126,11 +129,11 @@ class Site:
             return count, find_rollback(engine, self.settings) is not None
 
     def diagnose(self, *, after: timedelta = timedelta(0)) -> list[str]:
-        (outcome,) = run_checks(self.settings, ["backup"], now=lambda: datetime.now(UTC) + after)
-        assert all(
-            e.code == "doctor.backup-overdue" for e in outcome.troubles if "command" in e.facts
-        )
-        return [str(each.facts.get("command", each.code)) for each in outcome.troubles]
+        """Return the problems, apart from remarks. An overdue step is named by its command."""
+        checks = ["replication", "backup"]
+        outcomes = run_checks(self.settings, checks, now=lambda: datetime.now(UTC) + after)
+        found = [e for o in outcomes for e in o.troubles if get_problem_status(e) != "remark"]
+        return [e.facts["command"] if e.code == "doctor.backup-overdue" else e.code for e in found]
 
     def list_generations(self) -> list[Path]:
         return sorted(self.backup.glob("base/2*"))
@@ -355,6 +358,132 @@ def test_a_restore_is_refused_while_the_axis_runs(site: Site) -> None:
 def test_a_backup_disk_that_is_nearly_full_is_reported(site: Site) -> None:
     site.settings = replace(site.settings, intake=replace(site.settings.intake, free_bytes=1 << 60))
     assert "doctor.backup-disk" in site.diagnose()
+
+
+def test_a_share_that_is_absent_refuses_or_hangs_is_one_problem_until_it_works(site: Site) -> None:
+    assert (site.run("backup", "repair"), site.run("backup", "repair")) == ("ok", "ok")
+    assert (site.diagnose(), len(site.list_generations())) == ([], 1)
+    unreachable = ["doctor.backup-unreachable"]
+    site.backup.rename(site.root / "server")
+    site.backup.mkdir()
+    assert {site.run("backup", *words) for words in ([], ["files"], ["repair"])} == {
+        "backup.folder"
+    }
+    assert (site.diagnose(), list(site.backup.iterdir())) == (unreachable, [])
+    (site.root / "server").rename(site.backup)
+    assert probe_folder(site.backup, mount=str(site.backup)).problem  # a copy below the mount point
+
+    (probe := site.backup / "files/.probe").unlink()
+    probe.mkdir()
+    assert site.diagnose(after=timedelta(days=30)) == unreachable
+    probe.rmdir()
+    os.mkfifo(probe)  # opening it blocks
+    assert probe_folder(site.backup, timeout_s=0.5).problem
+    probe.unlink()
+    assert site.diagnose() == []
+
+
+def test_large_files_are_copied_only_if_the_axis_needs_them(site: Site) -> None:
+    sizes = {"certs/crls/large.crl": 17 << 20, "old/peer.token": 40, "old/dump.tar": 17 << 20}
+    for name, size in sizes.items():
+        (site.home / name).parent.mkdir(exist_ok=True)
+        (site.home / name).write_bytes(bytes(size))
+    assert site.run("backup", "files") == "ok"
+    assert [(site.backup / "files/home" / name).exists() for name in sizes] == [True, True, False]
+
+
+@pytest.mark.slow
+def test_a_lost_slot_gets_a_new_backup_that_can_be_restored(own_postgresql: PrivatePostgreSQL):
+    server, is_root, behind = own_postgresql, os.getuid() == 0, ["doctor.slot-behind"]
+
+    def execute(*statements: str) -> object:
+        with site.connect() as engine, engine.connect() as connection:
+            connection.execution_options(isolation_level="AUTOCOMMIT")
+            return [connection.exec_driver_sql(text) for text in statements][-1].scalar()
+
+    def configure(setting: str) -> None:
+        execute(f"alter system set {setting}", "select pg_reload_conf()")
+
+    def list_codes(**changes: bool) -> list[str]:
+        settings = replace(site.settings, backup=replace(site.settings.backup, **changes))
+        return [each.code for each in run_checks(settings, ["replication"])[0].troubles]
+
+    def has_lost_slot() -> bool:
+        status = "select wal_status from pg_replication_slots"
+        return execute("select pg_switch_wal()", "checkpoint", status) == "lost"
+
+    def wait_for_receiver() -> None:
+        query = "select active and restart_lsn >= pg_current_wal_lsn() from pg_replication_slots"
+        wait_for(lambda: execute(query))
+
+    @contextmanager
+    def receive_wal() -> Iterator[subprocess.Popen]:
+        words = [find_postgresql() / "pg_receivewal", "--synchronous", "--slot=axis_backup"]
+        words += ["-D", site.backup / "wal", "-d", server.url]
+        with subprocess.Popen(words, user="postgres" if is_root else None) as receiver:
+            try:
+                wait_for_receiver()
+                yield receiver
+            finally:
+                receiver.kill()
+        wait_for(lambda: execute("select not active from pg_replication_slots"))
+
+    with tempfile.TemporaryDirectory() as name:
+        Path(name).chmod(0o755)
+        site, url = Site(Path(name), server.create_database("axis")), urlsplit(server.url)
+        site.owner = "nobody" if is_root else None
+        site.environment |= {
+            "PGHOST": "127.0.0.1",
+            "PGUSER": url.username,
+            "PGPASSWORD": url.password,
+        }
+        prepare_installation(site.settings)
+        site.work()
+        execute("select pg_create_physical_replication_slot('axis_backup', true)")
+        assert site.run("backup", "repair") == "ok"
+        with receive_wal() as receiver:
+            assert list_codes(synchronous=True) == ["doctor.slot-unbounded", "doctor.backup-mode"]
+            # A receiver that hangs delays no commit, and is reported although it lacks few bytes.
+            receiver.send_signal(signal.SIGSTOP)
+            site.work()
+            with site.connect() as engine:
+                monitor = HealthMonitor(engine, site.settings, clock=lambda: datetime.now(UTC))
+                monitor.record_alarms(run_checks(site.settings, ["replication"]))
+            assert site.diagnose(after=timedelta(minutes=1)) == behind
+            receiver.send_signal(signal.SIGCONT)
+            wait_for_receiver()
+            assert site.diagnose(after=timedelta(minutes=1)) == []
+        assert (site.run("backup", "repair"), len(site.list_generations())) == ("ok", 1)
+
+        configure("max_slot_wal_keep_size = '16MB'")
+        site.work()
+        wait_for(has_lost_slot)
+        configure("max_slot_wal_keep_size = '1GB'")
+        (obstacle := site.backup / "base/.scratch").touch()
+        assert site.run("backup", "repair") == "backup.file-error"
+        obstacle.unlink()
+        with receive_wal():
+            assert (site.run("backup", "repair"), site.diagnose()) == ("ok", behind)
+            os.utime(site.backup / "files/database.attempt", (0, 0))  # the next attempt is due
+            assert (site.run("backup", "repair"), site.diagnose()) == ("ok", [])
+
+        # The backup server returns with an older state, which the stream cannot continue either.
+        max(site.backup.glob("wal/0*")).unlink()
+        execute(
+            "checkpoint", "select pg_replication_slot_advance('axis_backup', pg_current_wal_lsn())"
+        )
+        assert (site.run("backup", "repair"), list(site.backup.glob("wal/0*"))) == ("ok", [])
+        with receive_wal():
+            site.work()
+            wait_for_receiver()
+        configure("synchronous_standby_names = 'axis_backup'")
+        wait_for(lambda: "doctor.backup-synchronous" in list_codes())
+        server.kill()
+        assert site.run("restore", site.backup, "--yes") == "ok"
+        server.start()
+        database = replace(site.settings.database, url=server.database_url("axis"))
+        site.settings = replace(site.settings, database=database)
+        assert site.inspect() == (4, False)
 
 
 @pytest.mark.system

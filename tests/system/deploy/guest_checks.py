@@ -38,7 +38,7 @@ def check_health(guest: Guest, units: list[str]) -> None:
         guest.follow(f"systemctl is-active {unit}\nsystemctl is-enabled {unit}\n")
     for unit in units:
         assert guest.follow(f"systemctl show -P NRestarts {unit}\n").strip() == "0"
-    guest.follow("systemctl is-active axis-init\n")
+    guest.follow("systemctl is-active axis-init\nsystemctl is-active axis-backup-repair.timer\n")
 
 
 def check_console_login(guest: Guest, output: str) -> None:

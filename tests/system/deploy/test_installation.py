@@ -71,6 +71,13 @@ def test_three_commands_give_a_healthy_axis_that_survives_a_reboot(packages, sui
         check_delivery_through_nginx(guest, "1")
         assert list((guest.root / backup[1:] / "base").glob("*Z/verified"))
 
+        show = "cd /; sudo -u postgres psql -Atc 'show synchronous_standby_names'\n"
+        assert guest.follow(show).strip() == ""
+        for value, standby in (("true", "axis_backup"), ("false", "")):
+            edit = f"-e '/^synchronous/d' -e '/^.backup/a synchronous = {value}'"
+            guest.follow(f"sed -i {edit} /etc/axis/axis.toml\naxis setup || [ $? = 1 ]\n")
+            assert guest.follow(show).strip() == standby
+
 
 def test_a_failed_upgrade_a_successful_one_and_a_purge_lose_nothing(packages):
     upgrade = "apt-get install /mnt/packages/next/*.deb"
@@ -135,6 +142,7 @@ def test_an_installation_of_the_first_release_is_adopted_with_documents_under_wa
         answers = "--backup /srv/backup --admins hoa,nam || [ $? = 1 ]"  # vpcp fetches nothing
         check_console_login(guest, follow(guest, "upgrade.md", "Upgrade from", answers=answers))
         assert list_administrators(guest) == {"hoa", "nam"}
+        assert "doctor.backup-synchronous" in guest.follow("axis doctor --only replication\n")
         (aside,) = (guest.root / "srv/backup").glob("before-*")
         assert (aside / "main/PG_VERSION").exists()
         assert old_wal <= {path.name[:24] for path in (aside / "wal").iterdir()}

@@ -195,12 +195,10 @@ def fill_backup_disk(p: Province) -> tuple[str, ...]:
     """The backup server has no room for the next part of the database's log."""
     p.run("cat /dev/zero > /srv/backup/x || truncate --size -8192 /srv/backup/x")
     p.run("sudo -iu postgres psql -c 'select pg_switch_wal()'")
-    # Commands that record an action would wait too, so the administrators only get the mail.
-    p.wait_until_empty(lambda: {"doctor.commits-blocked"} - set(p.list_alerts()))
-    p.skip(minutes=2)
-    p.wait_until_empty(lambda: not p.read_new_mail())
+    p.wait_for_alert("doctor.backup-unreachable")
+    p.wait_for_letters(10)
     p.run("rm /srv/backup/x")
-    return ("doctor.commits-blocked",)
+    return ("doctor.backup-unreachable",)
 
 
 def change_key(p: Province) -> tuple[str, ...]:

@@ -1,0 +1,50 @@
+"""Examine a backup folder, as a script in a process that its caller can abandon.
+
+The script starts every minute, so it imports only the standard library.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import sys
+from pathlib import Path
+
+
+def examine_folder(folder: Path, mount: str) -> dict[str, object]:
+    """Return the fields of ``ShareStatus``. ``mount`` is set if the folder has been used before."""
+    files, real = folder / "files", folder.resolve()
+    missing = _list_mount_points("/etc/fstab") - _list_mount_points("/proc/self/mounts") - {"/"}
+    is_missing = mount and not (os.path.ismount(mount) and files.exists())
+    if is_missing or any(map(real.is_relative_to, missing)):
+        return {"problem": "the backup server is not mounted"}
+    disk = os.statvfs(folder)
+    # systemd shows the axis's services a read-only view of all file systems.
+    is_sandboxed = bool(disk.f_flag & os.statvfs("/").f_flag & os.ST_RDONLY)
+    if files.exists() and not is_sandboxed:
+        if os.getuid() == 0:
+            os.setuid(files.stat().st_uid)
+        with (files / ".probe").open("wb", buffering=0) as file:
+            file.write(b"axis\n")
+            os.fsync(file.fileno())
+    return {
+        "mount": str(next(filter(os.path.ismount, (real, *real.parents)))),
+        "is_sandboxed": is_sandboxed,
+        "free_bytes": disk.f_bavail * disk.f_frsize,
+        "done_at": {path.stem: path.stat().st_mtime for path in files.glob("*.done")},
+    }
+
+
+def _list_mount_points(table: str) -> set[str]:
+    lines = Path(table).read_text(errors="replace").splitlines() if Path(table).exists() else []
+    rows = (line.split() for line in lines if not line.lstrip().startswith("#"))
+    return {os.path.normpath(row[1]) for row in rows if row[1:]}
+
+
+if __name__ == "__main__":
+    signal.alarm(60)  # in case the caller has ended
+    try:
+        json.dump(examine_folder(Path(sys.argv[1]), sys.argv[2]), sys.stdout)
+    except OSError as error:
+        json.dump({"problem": error.strerror}, sys.stdout)

@@ -1,0 +1,75 @@
+"""Bring a backup up to date after an outage."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from axis.durable import write_durably
+from axis.operations.backup import generations, postgresql
+from axis.operations.backup.folder import INTERRUPTION_MARKER, BackupFolder, act_as
+from axis.store.checks import BACKUP_SLOT
+
+_SLOT: Final = f"from pg_replication_slots where slot_name = '{BACKUP_SLOT}'"
+
+
+def repair_backup(backup: BackupFolder, config: Path | None) -> None:
+    """Restart a WAL stream that cannot continue, and run the backups that are overdue.
+
+    Raises:
+        AxisError: the axis is stopped, the backup is another installation's, or a step has failed.
+    """
+    query = partial(postgresql.run_query, backup)
+    # Without a folder for the WAL, nothing would read from a new slot.
+    if not backup.sqlite and backup.wal.exists() and is_stream_broken(backup, query):
+        generations.require_current_database(backup, config)
+        restart_stream(backup, query)
+    limits = backup.settings.backup
+    is_interrupted = backup.settings.path(INTERRUPTION_MARKER).exists()
+    database_s = 0 if is_interrupted else limits.database_hours * 3600
+    for step, run, limit_s, retry_s in (
+        ("database", generations.create_generation, database_s, 600),
+        ("verification", generations.verify_generation, limits.verification_days * 86400, 6 * 3600),
+    ):
+        done, attempt = backup.files / f"{step}.done", backup.files / f"{step}.attempt"
+        if _is_recent(done, limit_s):
+            continue
+        with backup.open_generations(), act_as(backup.service):  # a timer's run may be under way
+            if _is_recent(done, limit_s) or _is_recent(attempt, retry_s):
+                return
+            attempt.touch()
+        run(backup, config)
+        with act_as(backup.service):
+            attempt.unlink()
+
+
+def is_stream_broken(backup: BackupFolder, query: Callable[[str], str]) -> bool:
+    """Return whether the server has stopped keeping the WAL that would continue the backup's."""
+    row = query(f"select active, pg_walfile_name(restart_lsn - 1) {_SLOT} and wal_status <> 'lost'")
+    active, _, kept = row.strip().partition("|")
+    if active != "f":
+        return not active
+    # The backup server may have lost its newest segments. A name begins with its timeline.
+    newest = max((path.name[8:24] for path in backup.wal.glob("[0-9A-F]" * 24 + "*")), default="")
+    return "" < newest < kept[8:]
+
+
+def restart_stream(backup: BackupFolder, query: Callable[[str], str]) -> None:
+    """Give the receiver a new slot and an empty folder. The caller must create a generation."""
+    with backup.open_generations():
+        backup.record_success("database", is_successful=False)
+        with act_as(backup.service):
+            write_durably(backup.settings.path(INTERRUPTION_MARKER), b"")
+        # Without the slot, the receiver cannot write, and a run after a crash repeats these steps.
+        query(f"select pg_drop_replication_slot(slot_name) {_SLOT}")
+        if any(backup.wal.glob("[0-9]*[!Z]")):
+            backup.close_wal()
+        # A slot that reserves no WAL yet would lose it in a crash before the next checkpoint.
+        query(f"select pg_create_physical_replication_slot('{BACKUP_SLOT}', true)")
+
+
+def _is_recent(marker: Path, limit_s: float) -> bool:
+    return marker.exists() and abs(time.time() - marker.stat().st_mtime) < limit_s

@@ -1,0 +1,92 @@
+"""Find out whether the backup's file server works, without ever hanging on it."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from axis.durable import write_durably
+from axis.errors import AxisError
+from axis.operations.backup import probe
+from axis.operations.backup.folder import BackupFolder, act_as, create_private_folder, find_account
+from axis.settings import Settings
+from axis.structs import prepare_struct_type
+
+PROBE_TIMEOUT_S: Final = 20.0
+#: In the home: the folder's mount point, and the result of the last attempt to write there.
+_RECORD: Final = ".backup-share"
+#: Killed probes that the kernel still holds. No further one starts until they have ended.
+_ABANDONED: Final[dict[Path, subprocess.Popen[bytes]]] = {}
+
+
+class ShareStatus(msgspec.Struct, frozen=True):
+    """The state of a backup folder."""
+
+    path: str = ""
+    mount: str = ""
+    problem: str = ""  #: empty if the folder can be used
+    is_sandboxed: bool = False  #: this process may not write there, so it has not tried
+    free_bytes: int = 0
+    done_at: dict[str, float] = {}  #: the time of each step's last success
+
+
+def probe_folder(folder: Path, mount: str = "", timeout_s: float = PROBE_TIMEOUT_S) -> ShareStatus:
+    """Examine a folder in a child process. A thread that hangs could keep this one from exiting."""
+    if folder not in _ABANDONED or _ABANDONED[folder].poll() is not None:
+        words = (sys.executable, "-IS", probe.__file__, str(folder), mount)
+        null = subprocess.DEVNULL
+        child = subprocess.Popen(words, stdin=null, stdout=subprocess.PIPE, stderr=null)
+        try:
+            return _decode(child.communicate(timeout=timeout_s)[0])
+        except subprocess.TimeoutExpired:
+            child.kill()
+            _ABANDONED[folder] = child
+            with suppress(subprocess.TimeoutExpired):
+                child.communicate(timeout=0.2)
+    return ShareStatus(problem="the backup server does not respond")
+
+
+def inspect_share(settings: Settings, timeout_s: float) -> ShareStatus:
+    """Return the backup folder's state. A sandboxed process relies on the last recorded write."""
+    known = read_share_record(settings)
+    status = probe_folder(Path(known.path), known.mount, timeout_s)
+    return replace(status, problem=known.problem) if status.is_sandboxed else status
+
+
+def open_share(settings: Settings) -> BackupFolder:
+    """Return the configured backup, and record for ``axis doctor`` whether it is writable.
+
+    Raises:
+        AxisError: ``backup.folder``: it is missing or not mounted, hangs, or refuses writes.
+    """
+    known = read_share_record(settings)
+    status = probe_folder(folder := Path(known.path), known.mount)
+    if backup := None if status.problem else BackupFolder(folder, settings):
+        create_private_folder(backup.files, backup.service)
+    record = replace(known, problem=status.problem, mount=status.mount or known.mount)
+    if record != known and not status.is_sandboxed:
+        # A full data disk must not prevent a backup.
+        with suppress(OSError), act_as(find_account(settings.path("").owner())):
+            write_durably(settings.path(_RECORD), msgspec.json.encode(record))
+    if not backup:
+        raise AxisError("backup.folder", path=known.path, reason=status.problem)
+    return backup
+
+
+def read_share_record(settings: Settings) -> ShareStatus:
+    """Return what this machine has recorded about the configured folder, without accessing it."""
+    path = str(settings.path(settings.backup.path))
+    with suppress(OSError, msgspec.DecodeError):
+        if (known := _decode(settings.path(_RECORD).read_bytes())).path == path:
+            return known
+    return ShareStatus(path=path)
+
+
+def _decode(content: bytes) -> ShareStatus:
+    return msgspec.json.decode(content, type=prepare_struct_type(ShareStatus))
