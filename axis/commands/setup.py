@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 
 import click
 
+from axis.commands.cert.anchors import add_trust_options, ask_about_trust
 from axis.commands.support.language import get_current_language, translate
 from axis.commands.support.output import print_line, print_message, print_refusal, print_result
 from axis.errors import AxisError
@@ -33,6 +34,7 @@ _T = TypeVar("_T")
 @click.option("--key", metavar="FILE", help="Private key of the TLS certificate.")
 @click.option("--backup", metavar="FOLDER", help="Folder for backups, on another server.")
 @click.option("--admins", metavar="NAME,NAME", help="Accounts of the first two administrators.")
+@add_trust_options
 @click.option(
     "--database-url",
     envvar="AXIS_DATABASE_URL",
@@ -43,10 +45,22 @@ _T = TypeVar("_T")
     envvar="AXIS_AMQP_URL",
     help="Use this RabbitMQ virtual host instead of creating one. Default: AXIS_AMQP_URL.",
 )
+@click.option(
+    "--rebuild-rabbitmq",
+    is_flag=True,
+    help="If RabbitMQ cannot start with its data, set the data aside without asking.",
+)
 @click.option("--upgrade", is_flag=True, help="Only upgrade the installation, as the package does.")
 @click.option("--no-backup", is_flag=True, help="With --upgrade, do not take a backup first.")
 @click.pass_context
-def setup(context: click.Context, /, upgrade: bool, no_backup: bool, **given: str | None) -> None:
+def setup(
+    context: click.Context,
+    /,
+    upgrade: bool,
+    no_backup: bool,
+    rebuild_rabbitmq: bool = False,
+    **given: str | None,
+) -> None:
     """Set up the axis on a machine that has the Debian package.
 
     The command asks for the answers that no option gives. It configures PostgreSQL, RabbitMQ, nginx
@@ -70,7 +84,7 @@ def setup(context: click.Context, /, upgrade: bool, no_backup: bool, **given: st
             if upgrade:
                 _upgrade(has_backup=not no_backup)
                 return
-            _start(settings := _configure(given))
+            _start(settings := _configure(given), may_rebuild=rebuild_rabbitmq)
     except OSError as error:
         raise AxisError("setup.program-failed", command="axis", reason=str(error)) from error
     print_message("checking the installation")
@@ -96,6 +110,7 @@ def _configure(given: dict[str, str | None]) -> Settings:
     """Collect and validate the missing answers, and only then store them."""
     from axis.operations.setup import (
         administrators,
+        anchors,
         answers,
         machine,
         nginx,
@@ -135,7 +150,7 @@ def _configure(given: dict[str, str | None]) -> Settings:
     ):
         question = translate('File with the TLS certificate and its chain, or "self-signed"')
         files = _ask(given["certificate"], "--certificate", question, load_certificate)
-    if not (known and known.backup.path):
+    if not (known and (known.backup.path or known.is_drill)):
         question = translate("Folder for backups, mounted from another server, such as /srv/backup")
         parse = partial(answers.parse_backup_folder, is_new=not known)
         backup = _ask(given["backup"], "--backup", question, parse)
@@ -143,25 +158,39 @@ def _configure(given: dict[str, str | None]) -> Settings:
     if len(administrators.list_administrators()) < 2:
         question = translate("Account names of the first two administrators, such as hoa,nam")
         names = _ask(given["admins"], "--admins", question, answers.parse_administrators)
+    trust = ask_about_trust(given, known)
     if backup and known:
         settings_file.add_backup_folder(backup)
     elif backup:
         urls = given["database_url"], given["amqp_url"]
         settings_file.create_settings_file(host, province, backup, *urls)
+    anchors.save_answers(*trust)
     if needs_certificate:
+        _warn_of_new_issuer(files[0] if files else None)
         nginx.install_certificate(files, host)
     administrators.create_os_accounts(names)
     return machine.read_settings()
 
 
-def _start(settings: Settings) -> None:
+def _start(settings: Settings, *, may_rebuild: bool) -> None:
     from axis.commands.console import print_credentials
-    from axis.operations.setup import administrators, backups, machine, nginx, servers, upgrade
+    from axis.operations.setup import (
+        administrators,
+        anchors,
+        backups,
+        machine,
+        nginx,
+        rabbitmq,
+        servers,
+        upgrade,
+    )
 
     print_message("setting up PostgreSQL, RabbitMQ and nginx")
     servers.keep_packages()
     servers.create_database(settings)
-    servers.create_virtual_host(settings.amqp.url)
+    backups.release_commits(settings)
+    if servers.is_local_broker(settings.amqp.url):
+        _set_up_broker(settings, may_rebuild=may_rebuild)
     if nginx.is_behind_local_proxy(settings):
         nginx.enable_site(urlsplit(settings.gateway.url).hostname or "localhost")
     print_message("creating the tables, keys and queues")
@@ -169,16 +198,76 @@ def _start(settings: Settings) -> None:
     machine.run_program(machine.PROGRAM, "init", "--wait=60")
     if machine.is_stopped(settings):
         raise AxisError("setup.stopped")
-    backups.start_backups(settings)
+    if not settings.is_drill:
+        backups.start_backups(settings)
+    rabbitmq.refill_queues(settings, _print_lost_accounts)
+    anchors.install_pending()
     print_message("starting the axis")
     upgrade.enable_process_units()
     machine.wait_until_running()
     if nginx.is_behind_local_proxy(settings):
         nginx.check_site(settings.gateway.url)
-    print_message("taking and verifying a backup")
-    backups.schedule_backups()
+    if not settings.is_drill:
+        print_message("taking and verifying a backup")
+        backups.schedule_backups()
+    _print_problems(backups.recommend_mode(settings))
     for name in administrators.grant_roles(print_credentials):
         print_message("an existing administrator must run `axis admin add {name} --all`", name=name)
+
+
+def _set_up_broker(settings: Settings, *, may_rebuild: bool) -> None:
+    from axis.operations.setup.rabbitmq import LocalBroker
+
+    def confirm(reason: str) -> bool:
+        if may_rebuild or not sys.stdin.isatty():
+            return may_rebuild
+        print_message(
+            "RabbitMQ cannot start with its data: {reason}\nThe data will be set aside, and the "
+            "queues rebuilt from the database. Packages with a receipt are safe. AMQP systems must "
+            "be provisioned again.",
+            reason=reason,
+        )
+        return click.confirm(translate("Do you want to continue?"), err=True)
+
+    broker = LocalBroker(settings)
+    if folder := broker.start(confirm):
+        print_message("RabbitMQ's unusable data was moved to {path}", path=folder)
+    if not (is_dedicated := broker.restrict()):
+        print_message(
+            "RabbitMQ is shared, clustered or configured by hand, so its settings were not "
+            "changed; protect its ports with a firewall"
+        )
+    elif broker.systems:
+        print_message("allow only the AMQP systems to reach RabbitMQ's AMQP port in the firewall")
+    broker.create_accounts(is_dedicated=is_dedicated)
+
+
+def _print_problems(problems: list[AxisError]) -> None:
+    for problem in problems:
+        print_refusal(problem.refusal, get_current_language())
+
+
+def _print_lost_accounts(systems: list[str]) -> None:
+    if systems:
+        print_result(
+            "RabbitMQ has lost the accounts of these AMQP systems. Provision them again, give them "
+            "their new passwords, and ask them to resubmit all packages that have no receipt:"
+        )
+    for system_id in systems:
+        print_line(f"  axis system provision {system_id} --yes")
+
+
+def _warn_of_new_issuer(chain: bytes | None) -> None:
+    from axis.operations.doctor.trust import TLS_CHAIN
+    from axis.operations.setup.nginx import has_new_issuer
+
+    if TLS_CHAIN.exists() and has_new_issuer(TLS_CHAIN.read_bytes(), chain):
+        print_message(
+            "warning: the TLS certificate has a new issuer, so agents that were enrolled with --ca "
+            "may be unable to connect; save the new CA's certificate, or {path} if it is "
+            "self-signed, as trust/ca.pem in each agent's folder, and restart the agent",
+            path=TLS_CHAIN,
+        )
 
 
 def _print_summary(settings: Settings) -> None:
@@ -195,7 +284,8 @@ def _print_summary(settings: Settings) -> None:
         print_line(f"  {path}")
     print_result("Offices check their receipts with this verifier key:")
     print_line(f"  {machine.run_program(machine.PROGRAM, 'ledger', 'key').splitlines()[0]}")
-    _warn_of_local_backup(settings.path(settings.backup.path))
+    if not settings.is_drill:
+        _warn_of_local_backup(settings.path(settings.backup.path))
     print_result(
         "Administrators run all further commands in /srv/axis, under their own accounts. Give a "
         "new account its password for this machine with `passwd NAME`."
@@ -214,7 +304,7 @@ def _warn_of_local_backup(folder: Path) -> None:
 
 
 def _upgrade(*, has_backup: bool) -> None:
-    from axis.operations.setup import machine, upgrade
+    from axis.operations.setup import backups, machine, upgrade
 
     units, is_set_up = upgrade.list_process_units(), machine.CONFIG.exists()
     if not machine.is_current_release():
@@ -230,7 +320,11 @@ def _upgrade(*, has_backup: bool) -> None:
         upgrade.switch_release()
     for path in upgrade.adopt_local_files():
         print_message("kept {path}, which differs from the package's unit", path=path)
+    if is_set_up:
+        _print_problems(upgrade.restrict_broker())
     upgrade.start_units(units)
+    if is_set_up and machine.has_systemd():
+        _print_problems(backups.upgrade_backups(machine.read_settings()))
     is_running = is_set_up and bool({"axis.service", "axis@relay.service"} & set(units))
     if is_running := is_running and not machine.is_stopped(machine.read_settings()):
         machine.wait_until_running()

@@ -7,6 +7,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from cryptography import x509
+
 from axis.durable import write_durably
 from axis.operations.doctor.trust import TLS_CHAIN
 from axis.operations.setup.machine import SITE_TEMPLATE, run_program, start_unit
@@ -33,6 +35,25 @@ def check_site(url: str) -> None:
     trust = f"--cacert {TLS_CHAIN}" if TLS_CHAIN.exists() else "--insecure"
     options = f"-fsS --retry 5 --retry-all-errors --connect-to ::127.0.0.1: {trust}"
     run_program("curl", *options.split(), f"{url.rstrip('/')}/health")
+
+
+def has_new_issuer(old_chain: bytes, new_chain: bytes | None) -> bool:
+    """Return whether clients that trust only the old chain's CA would refuse the new certificate.
+
+    None stands for a new self-signed certificate.
+    """
+    with suppress(ValueError):  # no client can have used an unreadable certificate
+        return _identify_issuer(old_chain) != (new_chain and _identify_issuer(new_chain))
+    return False
+
+
+def _identify_issuer(chain: bytes) -> object:
+    leaf = x509.load_pem_x509_certificate(chain)
+    if leaf.issuer == leaf.subject:
+        return leaf  # clients trust exactly this certificate
+    values = (extension.value for extension in leaf.extensions)
+    keys = [v.key_identifier for v in values if isinstance(v, x509.AuthorityKeyIdentifier)]
+    return leaf.issuer, keys
 
 
 def install_certificate(files: tuple[bytes, bytes] | None, host: str) -> None:

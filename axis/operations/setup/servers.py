@@ -17,7 +17,6 @@ from psycopg import sql
 
 from axis.broker.connection import open_connection
 from axis.broker.errors import BusUnavailableError
-from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.setup.answers import refuse_existing_backup
 from axis.operations.setup.machine import (
@@ -29,8 +28,7 @@ from axis.operations.setup.machine import (
 from axis.settings import Settings
 
 _STREAM_TIMEOUT_S: Final = 60
-_LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
-_RABBITMQ_SETTINGS: Final = b"disk_free_limit.absolute = 2GB\nmanagement.tcp.ip = 127.0.0.1\n"
+LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 
 
 class LocalCluster:
@@ -66,7 +64,7 @@ class LocalCluster:
 def find_cluster(database_url: str | None = None) -> LocalCluster | None:
     """Return the local cluster that a URL refers to, or the first one."""
     url = sa.make_url(database_url or "postgresql://localhost")
-    if url.host in _LOOPBACK and Path("/usr/bin/pg_lsclusters").exists():
+    if url.host in LOOPBACK and Path("/usr/bin/pg_lsclusters").exists():
         for cluster in map(LocalCluster, run_program("pg_lsclusters", "-h").splitlines()):
             if not database_url or cluster.port == str(url.port or 5432):
                 return cluster
@@ -88,7 +86,9 @@ def create_database(settings: Settings) -> None:
         start_unit(cluster.unit)
     verb = "alter" if url.username in cluster.query("select rolname from pg_roles") else "create"
     statements = f"{verb} role {{user}} login password {{password}};"
-    statements += "create database {name} owner {user} encoding 'UTF8' template template0"
+    # Every machine has this locale, and its sort order does not change with the C library.
+    statements += "create database {name} owner {user} encoding 'UTF8' locale 'C.UTF-8'"
+    statements += " template template0"
     name, user = sql.Identifier(str(url.database)), sql.Identifier(str(url.username))
     cluster.query(
         sql.SQL(statements).format(name=name, user=user, password=url.password).as_string()
@@ -105,31 +105,30 @@ def check_broker(amqp_url: str) -> None:
     asyncio.run(connect())
 
 
+def is_local_broker(amqp_url: str) -> bool:
+    """Return whether a URL refers only to the RabbitMQ that Debian manages on this machine."""
+    host = urlsplit(amqp_url).netloc.rpartition("@")[2].removesuffix(":5672")
+    return host in LOOPBACK and Path("/usr/sbin/rabbitmqctl").exists()
+
+
 def create_virtual_host(amqp_url: str) -> None:
     """Create the account on this machine's RabbitMQ, unless it works or another server is used."""
-    url = urlsplit(amqp_url)
-    is_local = url.netloc.rpartition("@")[2].removesuffix(":5672") in _LOOPBACK
-    if not is_local or not Path("/usr/sbin/rabbitmqctl").exists():
+    if not is_local_broker(amqp_url):
         return
-    user, vhost = unquote(url.username or "guest"), unquote(url.path[1:]) or "/"
-    start_unit("rabbitmq-server")
     with suppress(BusUnavailableError):
         check_broker(amqp_url)
         return
-    listed = json.loads(run_program("rabbitmqctl", "list_users", "--formatter=json"))
-    users = {row["user"] for row in listed}
-    write_durably(Path("/etc/rabbitmq/conf.d/50-axis.conf"), _RABBITMQ_SETTINGS, mode=0o644)
-    run_program("rabbitmq-plugins", "enable", "--offline", "rabbitmq_management")
-    start_unit("rabbitmq-server", "restart")
-    if users == {"guest"} and not run_program("rabbitmqctl", "list_queues", "--silent").strip():
-        run_program("rabbitmqctl", "delete_user", "guest")
-    # The account comes last, because it tells the next run that the other steps are done.
-    rights = dict.fromkeys(("configure", "write", "read"), ".*")
-    definitions = {
-        "vhosts": [{"name": vhost}],
-        "users": [{"name": user, "password": unquote(url.password or ""), "tags": "monitoring"}],
-        "permissions": [{"user": user, "vhost": vhost, **rights}],
-    }
+    url, rights = urlsplit(amqp_url), dict.fromkeys(("configure", "write", "read"), ".*")
+    user, vhost = unquote(url.username or "guest"), unquote(url.path[1:]) or "/"
+    import_definitions(
+        vhosts=[{"name": vhost}],
+        users=[{"name": user, "password": unquote(url.password or ""), "tags": "monitoring"}],
+        permissions=[{"user": user, "vhost": vhost, **rights}],
+    )
+
+
+def import_definitions(**definitions: list[dict[str, str]]) -> None:
+    """Create or replace objects in this machine's RabbitMQ."""
     with NamedTemporaryFile("w", dir="/run", suffix=".json") as file:  # version 4 ignores stdin
         json.dump(definitions, file)
         file.flush()

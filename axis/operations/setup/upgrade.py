@@ -30,7 +30,8 @@ from axis.operations.setup.machine import (
     read_settings,
     run_program,
 )
-from axis.operations.setup.servers import find_cluster
+from axis.operations.setup.rabbitmq import UNIT, LocalBroker
+from axis.operations.setup.servers import find_cluster, is_local_broker
 from axis.settings import Settings
 
 _SAVED: Final = Path("/var/backups/axis")
@@ -132,6 +133,19 @@ def adopt_local_files() -> list[Path]:
                 run_program("ln", "-sfn", packaged, link)
         local.unlink()
     return edited
+
+
+def restrict_broker() -> list[AxisError]:
+    """Pin the name and bind the listeners of a dedicated RabbitMQ, and return any failure."""
+    try:
+        settings = read_settings()
+        if is_local_broker(settings.amqp.url) and is_successful("systemctl", "is-active", UNIT):
+            LocalBroker(settings).restrict()
+    except AxisError as error:
+        return [error]
+    except (OSError, ValueError) as error:  # the new release must still start
+        return [AxisError("setup.program-failed", command="axis", reason=str(error))]
+    return []
 
 
 def start_units(units: list[str]) -> None:

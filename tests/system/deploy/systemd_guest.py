@@ -97,7 +97,7 @@ class Guest:
             stderr=subprocess.STDOUT,
             encoding="utf-8",
             check=False,
-            timeout=PATIENCE_S,
+            timeout=3 * PATIENCE_S,  # one command upgrades the whole system
         )
 
     def add_source(self, revision: str | None = None) -> None:
