@@ -1,12 +1,7 @@
 """A faulty ClamAV daemon delays files, and the doctor finds out what a real one cannot scan."""
 
 import re
-import shutil
 import signal
-import socket
-import subprocess
-import time
-from contextlib import contextmanager
 
 import pytest
 
@@ -14,35 +9,11 @@ from axis.errors import AxisError
 from axis.operations.doctor.runner import run_checks
 from axis.sections import AttachmentSettings
 from axis.services.attachments.inspection.clamd import ClamdScanner
-from axis.services.attachments.inspection.scanner_samples import build_samples
 from axis.settings import Settings
+from tests.support.clamd import PROGRAM, running_clamd
 from tests.support.paths import CHECKOUT
 
-PROGRAM = shutil.which("clamd") or shutil.which("clamd", path="/usr/sbin")
 pytestmark = pytest.mark.skipif(PROGRAM is None, reason="needs clamd from clamav-daemon")
-
-
-@contextmanager
-def running_clamd(folder, options=""):
-    """Run the daemon with a signature for the standard test file, and yield it and its address."""
-    address = str(folder / "socket")
-    for name in ("db", "tmp"):
-        (folder / name).mkdir()
-    (folder / "db/test.ndb").write_text(f"Test:0:*:{build_samples()['plain'].hex()}\n")
-    (folder / "clamd.conf").write_text(
-        f"LocalSocket {address}\nDatabaseDirectory {folder}/db\nTemporaryDirectory {folder}/tmp\n"
-        f"Foreground yes\n{options}"
-    )
-    words = [PROGRAM, "--config-file", folder / "clamd.conf"]
-    with subprocess.Popen(words, stdout=subprocess.DEVNULL) as process:
-        try:
-            with socket.socket(socket.AF_UNIX) as probe:
-                while probe.connect_ex(address):
-                    assert process.poll() is None
-                    time.sleep(0.02)
-            yield process, address
-        finally:
-            process.kill()
 
 
 def diagnose(address):
