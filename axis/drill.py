@@ -7,8 +7,6 @@ names, such as links and webhooks, are refused where connections are opened.
 from __future__ import annotations
 
 import os
-import sys
-from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import parse_qs, urlsplit
 
@@ -16,7 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from axis.errors import AxisError
-from axis.proxy import ISOLATION, ISOLATION_REASON, is_loopback_host
+from axis.proxy import ISOLATION, is_loopback_host
 
 if TYPE_CHECKING:
     from axis.settings import Settings
@@ -45,7 +43,6 @@ def isolate_if_drill(settings: Settings) -> Settings:
         ISOLATION.clear()
         return settings
     ISOLATION.set()
-    _refuse_mail()
     try:
         marker = msgspec.json.decode(path.read_bytes())
         return build_drill_settings(settings, DrillMarker(**marker))
@@ -107,14 +104,3 @@ def _localize_database(url: str) -> str:
     parts = urlsplit(url)
     account = "".join(parts.netloc.rpartition("@")[:2])
     return url if _is_local(url) else f"postgresql://{account}127.0.0.1:5432{parts.path}"
-
-
-@cache
-def _refuse_mail() -> None:
-    """Make smtplib fail before it connects, because even a local mail server would forward."""
-
-    def refuse(event: str, _arguments: tuple[object, ...]) -> None:
-        if event == "smtplib.connect" and ISOLATION.is_set():
-            raise OSError(ISOLATION_REASON)
-
-    sys.addaudithook(refuse)

@@ -50,10 +50,8 @@ def fetch_recovery_state(
         method="POST" if note else "GET",
         path="/v1/recovery/checkpoint" if note else "/v1/recovery",
         json={"checkpoint": note} if note else None,
-        expected=frozenset({403, 404}),
+        expected=frozenset({404}),
     )
-    if response.status == 403:  # only a credential that sends or receives may present a checkpoint
-        response = yield ClientRequest(method="GET", path="/v1/recovery")
     state = RecoveryState() if response.status == 404 else response.read(RecoveryState)
     if key is None:
         return state, []

@@ -80,16 +80,18 @@ async def get_recovery_state(call: RestRequest) -> ApiResponse:
 
 async def post_checkpoint(call: RestRequest) -> ApiResponse:
     """Compare the caller's checkpoint with the ledger."""
-    if AccessScope.RECEIVE not in call.caller.scopes:
-        call.caller.demand(AccessScope.SEND)
     held, installation = await call.read_json(HeldCheckpoint), call.installation
     arguments = installation.settings, call.caller.system_id, held.checkpoint, call.now
-    await installation.in_thread(present_checkpoint, installation.engine, *arguments)
+    # Clients of 1.1.0 present checkpoints with any credential, and would fail after a refusal.
+    if call.caller.scopes & {AccessScope.SEND, AccessScope.RECEIVE}:
+        await installation.in_thread(present_checkpoint, installation.engine, *arguments)
     return await get_recovery_state(call)
 
 
 async def post_repair(call: RestRequest) -> ApiResponse:
     """Record the caller's repair."""
+    if AccessScope.RECEIVE not in call.caller.scopes:
+        call.caller.demand(AccessScope.SEND)
     report, installation = await call.read_json(RepairReport), call.installation
     arguments = call.caller.system_id, report.log, report.lost, call.now
     await installation.in_thread(report_repair, installation.engine, *arguments)
@@ -116,7 +118,7 @@ OPERATIONS: Final = (
         summary="Present the newest checkpoint that the caller holds",
         description="A checkpoint that the ledger's current key has signed, and that the ledger "
         "does not extend, stops the axis until its administrators state the gap or dismiss the "
-        "stop. The credential needs the scope `send` or `receive`.",
+        "stop. It is ignored unless the credential has the scope `send` or `receive`.",
         handler=post_checkpoint,
         body=ApiContent(meaning="The signed note", shape=HeldCheckpoint),
         answers=_ANSWERS,
@@ -128,7 +130,7 @@ OPERATIONS: Final = (
         group="Recovery",
         summary="Report that the caller has resubmitted its packages from a gap",
         handler=post_repair,
-        scope=AccessScope.SEND,
+        description="The credential needs the scope `send` or `receive`.",
         body=ApiContent(meaning="The gap's log, and what is lost", shape=RepairReport),
         answers=_ANSWERS,
     ),

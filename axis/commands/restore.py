@@ -86,9 +86,13 @@ def restore(
     except AxisError as error:
         if getattr(error.__cause__ or error.__context__, "errno", None) == errno.EADDRINUSE:
             raise AxisError("backup.in-use", path=str(plan.data)) from error
-    end, is_stopped = run_restore(plan)
-    time = end.astimezone(VIETNAM_TIMEZONE).isoformat()
-    print_message("the restored database has all commits up to {time}", time=time)
+    is_stopped = run_restore(
+        plan,
+        lambda end: print_message(
+            "the restored database has all commits up to {time}",
+            time=end.astimezone(VIETNAM_TIMEZONE).isoformat(),
+        ),
+    )
     print_message("the backup has been restored; continue with these steps:")
     if not plan.backup.sqlite:
         print_message("- start PostgreSQL; on a new machine with the package, run `axis setup`")

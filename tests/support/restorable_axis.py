@@ -14,6 +14,7 @@ from uuid import uuid4
 import pytest
 
 from axis.services.ledger.gaps import list_gaps
+from axis.services.recovery.dismissal import dismiss_stop, plan_dismissal
 from axis.services.recovery.items import list_items, record_lost_content
 from axis.services.recovery.stop import plan_gap, resume_service
 from axis.store.administrators import AdminAction, insert_admin_action
@@ -64,21 +65,33 @@ class RestorableAxis(Running):
             wait_for(lambda: log in [gap.log for gap in client.recovery().gaps])
 
 
-def state_gap(axis: Installation, *, since: datetime | None = None) -> None:
-    """Do the work of ``axis recovery resume`` after its approval."""
+def _record_approved(axis: Installation, command: str, **arguments: object) -> datetime:
     now = datetime.now(UTC)
     action = AdminAction(
         id=uuid4(),
         at=now,
         who="an",
         role=next(iter(AdminRole)),
-        command="recovery resume",
-        arguments={},
+        command=command,
+        arguments=arguments,
         why="khôi phục",
         approved_by="binh",
     )
     with transaction(axis.engine) as connection:
         insert_admin_action(connection, action)
+    return now
+
+
+def dismiss(axis: Installation) -> None:
+    """Do the work of ``axis recovery dismiss`` after its approval."""
+    evidence = plan_dismissal(axis.engine, axis.settings, datetime.now(UTC))
+    now = _record_approved(axis, "recovery dismiss", stop=evidence)
+    dismiss_stop(axis.engine, axis.settings, who="an", now=now)
+
+
+def state_gap(axis: Installation, *, since: datetime | None = None) -> None:
+    """Do the work of ``axis recovery resume`` after its approval."""
+    now = _record_approved(axis, "recovery resume")
     gap = plan_gap(axis.engine, axis.settings, since=since, now=now)
     resume_service(axis.engine, axis.settings, gap, who="an")
     record_lost_content(axis.engine, axis.settings, intact=None)

@@ -69,8 +69,10 @@ def prepare_keys(axis: Installation) -> None:
     write_key_file(settings.path(settings.access.key), b"a" * 32)
 
 
-def add_tokens(axis: Installation, *systems: str) -> dict[str, str]:
-    """Create a token with all scopes for each system."""
+def add_tokens(
+    axis: Installation, *systems: str, scopes: frozenset = DEFAULT_SCOPES
+) -> dict[str, str]:
+    """Create a token for each system."""
     texts = {}
     now = datetime.now(UTC)
     with transaction(axis.engine) as connection:
@@ -83,7 +85,7 @@ def add_tokens(axis: Installation, *systems: str) -> dict[str, str]:
                     id=minted.id,
                     system_id=system,
                     digest=minted.digest,
-                    scopes=DEFAULT_SCOPES,
+                    scopes=scopes,
                     term=CredentialValidity(created_at=now, expires_at=now + timedelta(days=1)),
                     note="test",
                     created_by="test",

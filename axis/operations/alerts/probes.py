@@ -51,6 +51,8 @@ class SupportingServer:
 
 def probe_supporting_servers(engine: sa.Engine, settings: Settings, now: datetime) -> bool:
     """Raise an alarm for each server that does not answer, and return whether any has come back."""
+    if settings.is_drill:  # it uses none of them
+        return replace_alarms(engine, UNREACHABLE_CODES.values(), [], now=now)
     settings = load_mail_settings(engine, settings)
     servers = list({(s.kind, s.name): s for s in _iter_servers(settings)}.values())
     with ThreadPoolExecutor(_MAX_THREADS) as pool:

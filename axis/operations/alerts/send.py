@@ -29,6 +29,7 @@ from axis.operations.alerts.targets import (
     iter_setting_problems,
     parse_mail_addresses,
 )
+from axis.proxy import ISOLATION, ISOLATION_REASON
 from axis.sections import AlertSettings
 from axis.services.installation.http import RequestFailedError
 from axis.services.installation.key_files import read_key_file
@@ -212,6 +213,8 @@ class AlertSender:
         for key, error in iter_setting_problems(alerts):
             if key.startswith("smtp_"):
                 raise error
+        if ISOLATION.is_set():
+            raise OSError(ISOLATION_REASON)
         connect: Callable[..., smtplib.SMTP] = smtplib.SMTP
         if alerts.smtp_security == "tls":
             connect = partial(smtplib.SMTP_SSL, context=self._mail_tls)

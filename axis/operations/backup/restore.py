@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import fcntl
 import shutil
+from collections.abc import Callable
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import NamedTuple
 
 from axis.drill import DrillMarker, build_drill_settings
 from axis.durable import sync_folder
@@ -47,13 +47,6 @@ class RestorePlan:
     is_drill: bool = False
     #: the WAL folder has a later stream, which no generation connects with this one
     has_later_wal: bool = False
-
-
-class RestoreResult(NamedTuple):
-    """The state of a restored database."""
-
-    end: datetime  #: it has all commits up to this time
-    is_stopped: bool  #: the axis needs ``axis recovery resume``
 
 
 def plan_restore(
@@ -114,11 +107,11 @@ def plan_restore(
     )
 
 
-def run_restore(plan: RestorePlan) -> RestoreResult:
-    """Carry out a restore.
+def run_restore(plan: RestorePlan, report_end: Callable[[datetime], None] = lambda _: None) -> bool:
+    """Carry out a restore, and return whether the axis needs ``axis recovery resume``.
 
     The database gets its place only after the restore has been recorded in it. An interrupted
-    restore can be repeated.
+    restore can be repeated. ``report_end`` gets the time up to which it has all commits.
 
     Raises:
         AxisError: ``backup.in-use``: a process uses the database.
@@ -126,12 +119,13 @@ def run_restore(plan: RestorePlan) -> RestoreResult:
     """
     _require_unused(plan)
     if not plan.is_drill:
-        return _restore(plan)
+        return _restore(plan, report_end)
     with open_drill_copy(plan.backup, plan.generation, plan.data) as copy:
-        return _restore(replace(plan, backup=copy, generation=copy.base / plan.generation.name))
+        generation = copy.base / plan.generation.name
+        return _restore(replace(plan, backup=copy, generation=generation), report_end)
 
 
-def _restore(plan: RestorePlan) -> RestoreResult:
+def _restore(plan: RestorePlan, report_end: Callable[[datetime], None]) -> bool:
     backup, settings = plan.backup, plan.backup.settings
     create_private_folder(settings.path(""), backup.service)
     staged = Path(f"{plan.data}.restoring")
@@ -161,7 +155,8 @@ def _restore(plan: RestorePlan) -> RestoreResult:
         if not backup.sqlite:
             backup.close_wal()
     backup.record_success("database", is_successful=False)
-    return RestoreResult(end, is_stopped)
+    report_end(end)
+    return is_stopped
 
 
 def _lacks_last_segments(plan: RestorePlan, url: str) -> bool:
@@ -214,7 +209,6 @@ def _prepare_database(url: str, settings: Settings, *, is_proven: bool) -> bool:
             for digest in iter_content_digests(engine, is_purged=True):
                 bodies.remove(digest)
         now, is_proven = datetime.now(UTC), is_proven and not settings.is_drill
-        is_stopped = record_restore(engine, settings, is_proven=is_proven, now=now)
-        if settings.is_drill:
+        if settings.is_drill:  # its key also identifies the checkpoints of an earlier drill
             record_drill(engine, settings, now)
-        return is_stopped
+        return record_restore(engine, settings, is_proven=is_proven, now=now)

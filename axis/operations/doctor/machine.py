@@ -39,6 +39,8 @@ def check_settings(context: CheckContext, findings: CheckFindings) -> None:
     settings = context.settings
     gateway = settings.gateway
     findings.note(home=settings.home, gateway=f"{gateway.host}:{gateway.port}")
+    if settings.is_drill:
+        findings.add(AxisError("doctor.drill"))
     if not (
         gateway.host.startswith(_LOOPBACK_PREFIXES) or gateway.tls_certificate or gateway.proxies
     ):

@@ -14,7 +14,12 @@ from axis.ledger.merkle import compute_root_hash
 from axis.ledger.note import parse_note
 from axis.ledger.tiles import TileNodes
 from axis.services.ledger.rollback import find_first_open_log
-from axis.services.ledger.signing import get_log_origin, get_tile_folder, load_current_signer
+from axis.services.ledger.signing import (
+    get_log_origin,
+    get_tile_folder,
+    is_inherited_log,
+    load_current_signer,
+)
 from axis.settings import Settings
 from axis.store.checkpoints import SignedCheckpoint, find_last_checkpoint, insert_checkpoint
 from axis.store.engine import transaction
@@ -49,6 +54,8 @@ def _complete_log(
     folder, origin = get_tile_folder(settings, log), get_log_origin(settings, log)
     with transaction(engine) as connection:
         last, size = find_last_checkpoint(connection, log), find_log_size(connection, log) or 0
+    if is_inherited_log(settings, log):  # a drill signs nothing under production's origin
+        size = last.size if last else 0
     note = folder.read_checkpoint()
     published = parse_checkpoint(parse_note(note).text) if note else None
     published_size = published.size if published else 0

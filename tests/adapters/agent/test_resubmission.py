@@ -19,6 +19,8 @@ from adapters.agent.spool import AgentSpool
 from adapters.agent.web.progress import load_outgoing_progress
 from axis.envelope.values import BusinessType, StatusCode
 from axis.errors import AxisError
+from axis.operations.backup.drill import record_drill
+from axis.proxy import ISOLATION
 from tests.adapters.agent.commands import call
 from tests.adapters.agent.exchanges import (
     build_change,
@@ -39,12 +41,14 @@ from tests.support.documents import G22, H41, document, package, status
 from tests.support.mailbox import serve_offline, sign_in
 from tests.support.restorable_axis import (
     RestorableAxis,
+    dismiss,
     list_lost_documents,
     list_unrepaired_systems,
     lose_content,
+    state_gap,
     world,
 )
-from tests.support.running_axis import axis
+from tests.support.running_axis import add_tokens, axis
 
 __all__ = ["axis", "world"]
 
@@ -470,3 +474,50 @@ async def test_running_agents_repair_the_gap_for_their_eoffice_systems(
         await until(observe, lambda found: found == expected)
         assert await list_pending() == offices[1].names("inbox") == []
     assert len(list_entries(offices[1])) == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_resumed", [False, True])
+def test_a_letter_that_went_to_a_copy_arrives_after_the_dismissal(
+    world: RestorableAxis, sender: Office, receiver: Office, is_resumed: bool
+) -> None:
+    send_letter(sender, 1)
+    receive(receiver, 1)
+    world.back_up()
+    if is_resumed:
+        world.processes.close()
+        state_gap(world.axis, since=datetime.now(UTC))
+        world.start()
+    send_letter(sender, 2)
+    world.restore(whole_home=True)  # the address leads to production again
+    drop_letter(sender, 3)
+    sender.send(until=lambda: list_codes(sender) == ["agent.axis-stopped"])
+    world.processes.close()
+    dismiss(world.axis)
+    assert list_unrepaired_systems(world.axis) == {"vpcp"}
+    world.start()
+    work(
+        [sender, receiver],
+        until=lambda: len(receiver.names("inbox")) == 3 and not list_unrepaired_systems(world.axis),
+    )
+    assert (len(list_accepted(world, "vpcp")), list_lost_documents(world.axis)) == (3, [])
+
+
+@pytest.mark.slow
+def test_an_agent_keeps_its_letter_while_it_reaches_a_drill(
+    world: RestorableAxis, sender: Office, receiver: Office
+) -> None:
+    world.back_up()
+    world.processes.close()
+    record_drill(world.axis.engine, world.axis.settings, datetime.now(UTC))
+    world.tokens |= add_tokens(world.axis, "khac")
+    ISOLATION.set()  # only while the gateway starts, because the agent shares this process
+    try:
+        world.start(signs=False)
+    finally:
+        ISOLATION.clear()
+    assert list_accepted(world, "khac") == []  # the drill's own token works
+    drop_letter(sender, 1)
+    sender.send(until=lambda: list_codes(sender) == ["access.drill"])
+    world.restore(whole_home=True)
+    work([sender, receiver], until=lambda: len(receiver.names("inbox")) == 1)

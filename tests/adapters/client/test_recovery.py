@@ -20,6 +20,7 @@ from axis.ledger.checkpoint import Checkpoint
 from axis.ledger.note import parse_verifier_key
 from axis.ledger.receipt import verify_receipt
 from axis.services.ledger.signing import load_log_signer
+from axis.trust.access.values import AccessScope
 from tests.support.documents import G22, H41, document, package
 from tests.support.installation import Installation
 from tests.support.paths import CHECKOUT
@@ -30,7 +31,7 @@ from tests.support.restorable_axis import (
     lose_content,
     world,
 )
-from tests.support.running_axis import prepare_keys, proxy_without_axis, write_key_of
+from tests.support.running_axis import add_tokens, prepare_keys, proxy_without_axis, write_key_of
 
 __all__ = ["world"]
 
@@ -171,3 +172,25 @@ def test_the_held_checkpoint_is_presented_and_an_unsigned_gap_explains_nothing(
         with pytest.raises(AxisError, match=r"ledger\.split-view"):
             advance_flow(flow, answer)
     assert memory.checkpoint(f"{key.name}/{year}") == held
+
+
+def test_a_directory_token_can_neither_stop_the_axis_nor_report_a_repair(
+    world: RestorableAxis,
+) -> None:
+    world.processes.close()
+    world.tokens |= add_tokens(world.axis, "vpcp", scopes=frozenset({AccessScope.DIRECTORY}))
+    world.tokens |= add_tokens(world.axis, "khac", scopes=frozenset({AccessScope.RECEIVE}))
+    world.start(signs=False)
+    signer, memory = (
+        load_log_signer(world.axis.settings, datetime.now(UTC).year),
+        InMemoryStateStore(),
+    )
+    origin = signer.verifier.name
+    note = signer.sign_note(str(Checkpoint(origin=origin, size=999, root=bytes(32))))
+    memory.keep_checkpoint(origin, note)
+    for system, is_stopped in (("vpcp", False), ("khac", True)):
+        with world.client(system, memory=memory) as client:
+            assert client.recovery().is_stopped is is_stopped
+            with pytest.raises(ProblemError) as refused:
+                client.report_repair(2126, ())
+            assert refused.value.code == ("recovery.item-unknown" if is_stopped else "access.scope")

@@ -11,11 +11,12 @@ from playwright.sync_api import expect
 
 from axis import VIETNAM_TIMEZONE
 from axis.services.audit.archive.page import render_verifier_page
+from axis.services.recovery.systems import present_checkpoint
 from tests.adapters.console.conftest import browser
 from tests.support.audit_files import PERIOD, Forgery, pack
 from tests.support.chromium import check_page
 from tests.support.documents import G22, H14, H41
-from tests.support.restorable_axis import state_gap
+from tests.support.restorable_axis import dismiss, state_gap
 
 __all__ = ["browser"]
 
@@ -370,6 +371,27 @@ def test_a_series_continues_after_a_restore_and_names_the_loss(history, judge, t
         "SubmissionAcceptance",
     ]
     assert judge(archive, lost) == "doubtful"
+
+
+@page_at_night
+def test_a_dismissal_is_exported_and_excuses_no_other_history(history, judge, time_machine):
+    earlier = history.export("earlier.zip")
+    history.sign()
+    intact = history.copy(history.folder / "intact")
+    history.send(502, G22, (H41,))
+    copied, axis = history.keep_checkpoint("copied"), intact.world.axis
+    intact.world.now = history.world.now + timedelta(hours=1)
+    time_machine.move_to(intact.world.now)
+    present_checkpoint(axis.engine, axis.settings, "vpcp", copied.read_text(), intact.world.now)
+    dismiss(axis)
+    intact.send(503, G22, (H41,))
+    archive = intact.export("dismissed.zip", "--after", earlier)
+    intact.world.engine.dispose()
+    history.world.now += timedelta(hours=2)
+    shown = history.run("audit", "verify", archive, "--key", history.fingerprint).output
+    assert base64.b64decode(copied.read_text().split("\n")[2]).hex() in shown
+    assert judge(archive, earlier) == "unconfirmed"
+    assert judge(archive, copied) == "audit.history-differs"
 
 
 @page_at_night

@@ -29,7 +29,7 @@ from axis.services.accounts.admin_actions import (
     begin_admin_action,
     decide_approval_request,
 )
-from axis.services.installation.key_files import create_notary_key
+from axis.services.installation.key_files import create_notary_key, write_key_file
 from axis.services.ledger.gaps import list_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.rollback import find_rollback
@@ -40,11 +40,13 @@ from axis.services.ledger.watching import check_log_growth
 from axis.services.ledger.witness.records import list_contradictions
 from axis.services.ledger.witness_monitor import run_witness_round
 from axis.services.packages.ledger_health import LedgerHealth
+from axis.services.recovery.dismissal import plan_dismissal
 from axis.services.recovery.stop import plan_gap, record_restore, resume_service
 from axis.services.recovery.systems import load_system_recovery, present_checkpoint
 from axis.settings import DatabaseSettings, NotarySettings, Settings
 from axis.store import ledger as store
 from axis.store.engine import transaction
+from axis.store.recovery import find_lost_period
 from axis.trust.roles import AdminRole
 from axis.workers.notary.process import sequence_pending_entries
 from tests.support.paths import CHECKOUT
@@ -375,6 +377,95 @@ def test_no_statement_calls_a_forked_range_complete(machine, claim):
     assert (gap.common_log, gap.common_size) == (2026, 2)
     machine.present(lost)
     assert not machine.is_stopped
+
+
+def visit_copy(machine, *, is_resumed=False):
+    """Return two receipts from a copy, and leave the machine as it was."""
+    machine.back_up()
+    if is_resumed:
+        machine.resume(since=machine.now)
+    receipts = machine.append(), machine.append()
+    machine.restore(files=True)
+    return receipts
+
+
+@pytest.fixture
+def command(machine, time_machine):
+    """Run ``axis recovery VERB``, approve its request if it makes one, and return its code."""
+    write_key_file(machine.home / "salt.key", b"k" * 32)
+    (config := machine.folder / "axis.toml").write_bytes(msgspec.toml.encode(machine.settings))
+
+    def call(*words):
+        machine.now += timedelta(minutes=1)
+        time_machine.move_to(machine.now, tick=False)
+        words = "--config", str(config), "recovery", *words, "--yes", "--why", "bản sao"
+        error = CliRunner().invoke(cli.axis, words).exception
+        if error and error.code == "admin.approval-needed":
+            request, options = UUID(error.facts["request"]), {"why": None, "now": machine.now}
+            decide_approval_request(
+                machine.engine, SEALER, request, approved=True, who="binh", **options
+            )
+        return error.code if error else "ok"
+
+    return call
+
+
+@pytest.mark.parametrize("is_resumed", [False, True])
+def test_two_administrators_dismiss_exactly_the_checkpoint_of_a_copy(machine, command, is_resumed):
+    def list_told(system):
+        source = ReceiptSource(machine.engine, machine.settings)
+        state = load_system_recovery(source, machine.settings, system)
+        return [verify_gap(gap.receipt.encode(), machine.key) for gap in state.gaps]
+
+    assert command("dismiss") == "recovery.not-stopped"
+    for count, receipt in enumerate(visit_copy(machine, is_resumed=is_resumed), 1):
+        machine.present(receipt)
+        stop = find_rollback(machine.engine, machine.settings)
+        assert stop.facts["problem"] == "notary.other-history"
+        assert [command("dismiss"), command("dismiss")] == ["admin.approval-needed", "ok"]
+        machine.append()
+        machine.present(receipt)
+        present_checkpoint(machine.engine, machine.settings, "late", get_note(receipt), machine.now)
+        assert not machine.is_stopped
+        assert [len(list_told(name)) for name in ("office", "late", "other")] == [count, count, 0]
+        gap, (origin, size, root, *_) = list_told("office")[-1], get_note(receipt).split("\n")
+        assert gap.known == (f"{origin[-4:]} {size} {base64.b64decode(root).hex()}",)
+        assert (gap.is_dismissal, gap.covers(int(origin[-4:]))) == (True, True)
+    with transaction(machine.engine) as connection:
+        assert find_lost_period(connection, ()) is None
+
+
+def test_an_approval_is_valid_only_for_the_stop_that_it_was_given_for(machine, command):
+    resume = "resume", "--from", machine.now.isoformat()
+    first, second = visit_copy(machine)
+    assert command(*resume) == "admin.approval-needed"
+    machine.present(first)
+    assert command(*resume) == command("dismiss") == "admin.approval-needed"
+    machine.present(second)
+    assert command("dismiss") == "admin.approval-needed"
+    assert command(*resume) == "ok"  # after a real loss, agents keep presenting checkpoints
+
+
+@pytest.mark.parametrize("cause", ["files", "restore", "gap that began too late"])
+def test_a_loss_of_this_machine_cannot_be_dismissed(machine, cause):
+    machine.back_up()
+    lost = machine.append()
+    machine.restore(files=cause != "files")
+    if cause == "restore":
+        record_restore(machine.engine, machine.settings, is_proven=False, now=machine.now)
+    elif cause != "files":
+        machine.append()
+        machine.resume(since=machine.now)
+    machine.present(lost)
+    code = get_code(plan_dismissal, machine.engine, machine.settings, machine.now)
+    assert code == "recovery.not-dismissible"
+
+
+def test_a_copy_that_has_reached_the_witness_can_be_dismissed(machine, witness, command):
+    visit_copy(machine)
+    assert get_code(machine.sign) == "notary.rolled-back"
+    assert [command("dismiss"), command("dismiss")] == ["admin.approval-needed", "ok"]
+    assert SIGNER.verifier.name in machine.append()
 
 
 def test_a_witness_that_shows_no_checkpoint_still_stops_the_signing(machine, witness, monkeypatch):
