@@ -20,7 +20,6 @@ from axis.ledger.merkle import compute_root_hash
 from axis.ledger.note import ED25519, VerifierKey, parse_exact_note
 from axis.ledger.tiles import TileNodes
 from axis.services.ledger.signing import (
-    get_log_origin,
     get_signer_state_folder,
     get_tile_folder,
     load_named_signer,
@@ -151,7 +150,7 @@ def authenticate_checkpoint(
     A retired key may have been stolen. A key that is newer than the database counts if a planned
     change leads to it, or if this machine has it.
     """
-    records, name = select_key_records(connection), get_log_origin(settings, 2000)
+    records, name = select_key_records(connection), f"{settings.notary.origin}/2000"
     retired = set() if allow_retired else {record.public for record in records[:-1]}
 
     def iter_keys() -> Iterator[VerifierKey]:
