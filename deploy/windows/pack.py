@@ -39,7 +39,7 @@ def add_agent(site: Path, wheel: str, version: str) -> None:
 
 
 def isolate_python(runtime: Path, site: Path) -> None:
-    """Do without the ``site`` module, which would obey the pyvenv.cfg of install-agent.ps1."""
+    """Do without the ``site`` module, which would add the user's packages and obey pyvenv.cfg."""
     paths = "Lib DLLs Lib/site-packages Lib/site-packages/win32 Lib/site-packages/win32/lib"
     (runtime / "python311._pth").write_text(paths.replace(" ", "\n").replace("/", "\\"))
     shutil.move(site / "pywin32_system32/pywintypes311.dll", runtime)

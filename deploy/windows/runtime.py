@@ -68,7 +68,8 @@ def add_python(output: Path) -> None:
                 if folder.exists():
                     shutil.copytree(folder, output / folder.name, ignore=UNUSED)
     # With this file, Python ignores the environment, the registry and the current folder.
-    (output / "python311._pth").write_text("Lib\nDLLs\nLib\\site-packages\nimport site\n")
+    # It has no `import site`, which would add the user's packages.
+    (output / "python311._pth").write_text("Lib\nDLLs\nLib\\site-packages\n")
 
 
 def add_libraries(site: Path, wanted: list[Requirement]) -> None:

@@ -35,7 +35,7 @@ def install_python(folder: Path) -> None:
     build = [sys.executable, "deploy/windows/runtime.py", folder, *needed, *TEST_LIBRARIES]
     subprocess.run(build, cwd=CHECKOUT, check=True)
     with (folder / "python311._pth").open("a") as paths:
-        paths.write("source\n")
+        paths.write("source\nimport site\n")
     # That file makes Python ignore PYTHONPATH, which some tests set for their child processes.
     (folder / "Lib/site-packages/variable.pth").write_text(
         'import os, sys; sys.path += filter(None, os.environ.get("PYTHONPATH", "").split(";"))\n'

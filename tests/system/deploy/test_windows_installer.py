@@ -153,9 +153,6 @@ def test_a_clerk_installs_works_upgrades_and_reinstalls_without_loss(
         form = FORM.replace(H41, G22).replace("V/v thử nghiệm", "Thư ba")
         (home / "outbox/Thư ba.toml").write_text(form)
         wait_for(lambda: len(ministry.list("/incoming")) == 3, 300)
-        for program in (second, computer.program / "uninstall.exe"):
-            verify = ["osslsigncode", "verify", "-CAfile", second.with_name("signer.pem")]
-            subprocess.run([*verify, "-in", program], check=True)
 
         computer.wine.switch_off()
         computer.wine.boot()
@@ -236,6 +233,32 @@ def test_wrong_choices_change_nothing_and_the_agent_can_run_in_the_desktop(first
         assert computer.install(first) == 1618 % 256
         assert upgrade.result() == 0
     wait_for_link(moved)
+
+
+def test_every_binary_is_signed_and_ignores_the_users_packages(second, computer, tmp_path):
+    wine, marker = computer.wine, computer.path(r"C:\loaded")
+    site = wine.drive / "users" / USER / "AppData/Roaming/Python/Python311/site-packages"
+    site.mkdir(parents=True)
+    for name in ("user.pth", "usercustomize.py", "sitecustomize.py", "msgspec.py"):
+        (site / name).write_text("import os; open('C:/loaded', 'w').close()\n")
+    wine.variables |= dict.fromkeys(("PYTHONPATH", "PYTHONHOME"), to_windows_path(site))
+    assert computer.install(second) == 0
+    assert computer.double_click_shortcut()
+    assert __version__ in wine.run(AXIS, "--version").stdout  # its script precedes the signature
+    # The service and child processes are these two programs, without any isolating option.
+    for name in ("python", "pythonw"):
+        wine.run(rf"{PROGRAM}\runtime\{name}.exe", "-c", "import msgspec, site")
+    assert not marker.exists()
+    wine.run(rf"{PROGRAM}\runtime\python.exe", "-c", "import site; site.main()")
+    assert marker.exists()  # the packages are where an ordinary Python finds them
+
+    subprocess.run(["7z", "x", f"-o{tmp_path}/plugins", second, "$PLUGINSDIR"], check=True)
+    files = read_files(computer.program) | read_files(tmp_path / "plugins")
+    binaries = [path for path, content in files.items() if content.startswith(b"MZ")]
+    assert {p.name for p in binaries} > {"uninstall.exe", "axis.exe", "_ssl.pyd", "nsExec.dll"}
+    verify = ["osslsigncode", "verify", "-CAfile", second.with_name("signer.pem"), "-in"]
+    for binary in (second, *binaries):
+        subprocess.run([*verify, binary], check=True, stdout=subprocess.DEVNULL)
 
 
 def test_the_installer_takes_over_the_installation_of_the_script(first, computer, world, tmp_path):
