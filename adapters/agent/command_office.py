@@ -116,7 +116,7 @@ def send(
         agent = open_enrolled_agent(folder, timeout_s)
         name = put_in_outbox(agent, form, opened)
         job, states = wait_for_delivery(agent, name, timeout_s)
-    note = job.told if job else None
+    note = job.told if job and not job.package_id else None  # later notes concern the filing
     if as_json:
         print_json_object({"name": name, "recipients": states, "code": note and note.code})
     else:

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from tests.support.paths import CHECKOUT
+from tests.system.manual.pages import list_first_commands
 
 READERS = ("Clerk", "Administrator", "Vendor", "Auditor", "National operator")
 #: Tabs without English guides. The site's hook adds the design decisions after them.
@@ -49,6 +50,15 @@ def test_all_guides_together_have_under_30000_words():
     guides = {page for name, tab in read_tabs().items() if name not in OTHER_TABS for page in tab}
     assert "project/readme.md" in guides
     assert sum(map(count_words, guides)) < 30_000
+
+
+def test_the_first_signed_document_takes_ten_simple_commands():
+    commands = [command for _, command in list_first_commands()]
+    assert len(commands) == 10
+    assert sum(command.startswith("passwd ") for command in commands) == 2
+    assert [command for command in commands if re.search(r"[;&|`$]", command)] == []
+    vietnamese = (CHECKOUT / "docs/vi/ket-noi-co-quan.md").read_text("utf-8")
+    assert re.findall(r"(?m)^\w+[#$] (.*)", vietnamese) == commands[5:]
 
 
 def test_no_guide_sends_its_reader_into_the_tests():

@@ -65,7 +65,8 @@ def install_pending() -> None:
     words = (machine.WRAPPER, "cert", "trust", _PENDING, *options, "--why=axis setup")
     try:
         machine.run_program(*words, env={"SUDO_UID": os.environ.get("SUDO_UID", "0")})
-    except AxisError:
-        _PENDING.unlink()  # the next caller must not install what this one was refused
+    except AxisError as error:
+        if re.search(r"\b(admin|certificate)\.[a-z-]+: ", str(error.facts["reason"])):
+            _PENDING.unlink()  # the next caller must not install what this one was refused
         raise
     _PENDING.unlink()

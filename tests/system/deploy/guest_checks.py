@@ -9,6 +9,7 @@ import pyotp
 
 from axis.operations.doctor.checks import CHECKS
 from tests.system.deploy.systemd_guest import Guest
+from tests.system.manual.pages import follow
 
 CURL = "curl -fsS --cacert /etc/axis/tls/chain.pem"
 URL = "https://truc.example.vn"
@@ -52,6 +53,11 @@ def check_console_login(guest: Guest, output: str) -> None:
         form = f"form={token}&name={name}&password={password}&code={pyotp.TOTP(secret).now()}"
         guest.follow(f"{curl} -d '{form}' {URL}/console/signin\n")
         assert guest.follow(f"{curl} -w '%{{http_code}}' {URL}/console/account\n") == "200"
+
+
+def onboard(guest: Guest) -> None:
+    """Connect the guide's trial eOffice system and agent, and deliver the document 7816."""
+    follow(guest, "onboard.md", "Rehearse")
 
 
 def send_document(guest: Guest, number: str) -> None:

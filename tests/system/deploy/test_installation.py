@@ -21,7 +21,7 @@ from tests.system.deploy.guest_checks import (
 )
 from tests.system.deploy.systemd_guest import SOURCE, Guest, boot_guest
 from tests.system.deploy.systemd_root import build_next_package, build_package
-from tests.system.manual.pages import PAGES, blocks, follow, resume_ledger
+from tests.system.manual.pages import PAGES, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(3600)  # the first run also builds the Debian systems
 
@@ -170,10 +170,8 @@ def test_the_database_is_restored_and_then_a_lost_machine_is_replaced(packages):
             for name in ("backup", "safe", "axis", "truc"):
                 subprocess.run(["cp", "-a", lost.root / "srv" / name, new.root / "srv"], check=True)
             follow(new, "disaster.md", r"1\.")
-            (add_user,) = (
-                b for b in blocks(PAGES / "onboard.md", root_steps=True) if "userad" in b
-            )
-            new.follow(f"{add_user}chown -R truc: /srv/truc\nchown -R axis /srv/axis\n")
+            new.follow("useradd --system truc\n")
+            new.follow("chown -R truc: /srv/truc\nchown -R axis /srv/axis\n")
             assert "setup.backup-exists" in new.follow(f"axis setup {ANSWERS} || true\n")
             answers = "--certificate /srv/safe/chain.pem --key /srv/safe/key.pem --admins hoa,nam"
             assert "setup.stopped" in follow(new, "disaster.md", r"2\.", answers=answers)
@@ -195,7 +193,7 @@ def test_setup_asks_refuses_and_continues_after_power_failures(packages):
         assert "setup.database-exists" in guest.follow(f"axis setup {ANSWERS} || true\n")
         guest.follow("sudo -u postgres dropdb axis\n[ ! -e /etc/axis/axis.toml ]\n")
 
-        typed = "https://x\\ntruc.example.vn\\nHuế\\nself-signed\\n/srv/backup\\nhoa nam\\n"
+        typed = "https://x\\ntruc.example.vn\\nHuế\\nself-signed\\n/srv/backup\\nhoa nam\\n\\n"
         command = f"printf '{typed}' | script -qfc 'axis setup --lang vi' /var/tmp/output"
         guest.follow(f'echo "{command}" > /var/tmp/setup\n')
         for moment in (

@@ -24,7 +24,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from adapters.agent.pending_enrollment import PendingEnrollment
 from adapters.tools.servers.postgresql import PrivatePostgreSQL, find_postgresql
+from adapters.web.uploads import UploadedFile
 from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.store.engine import get_head_revision
@@ -74,9 +76,13 @@ class Machine:
     def follow(self, block: str, *, instead: dict[str, str] | None = None) -> str:
         """Run a code block and return its output; the test fails if any line fails."""
         said = ""
-        for lines in re.split(r"^(systemctl .*)\n", block, flags=re.MULTILINE):
+        for lines in re.split(r"^(systemctl .*|\S+ agent install .*)\n", block, flags=re.MULTILINE):
             if lines.startswith("systemctl "):
                 self._systemctl(*shlex.split(lines)[1:])
+            elif " agent install " in lines:  # without an account and a real service
+                bundle = UploadedFile("bundle", (self.desk / lines.split()[3]).read_bytes())
+                PendingEnrollment(self.root / "truc").submit(bundle, None, lang="en", proxy="")
+                self._start("axis-agent")
             elif lines.strip():
                 said += self._shell(lines, instead or {})
         return said

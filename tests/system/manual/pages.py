@@ -39,6 +39,15 @@ def blocks(page: Path, *, root_steps: bool = False, section: str = "") -> list[s
     return found
 
 
+def list_first_commands() -> list[tuple[str, str]]:
+    """Return the account and text of each command up to the first signed document."""
+    install = (PAGES / "install.md").read_text("utf-8").partition("(onboard.md)")[0]
+    onboard = (PAGES / "onboard.md").read_text("utf-8").partition("\n## Rehearse")[0]
+    code = re.findall(r"^```(?:sh|console)\n(.*?)^```", install + onboard, re.MULTILINE | re.DOTALL)
+    prompted = [re.split(r"[#$] ", line, maxsplit=1) for line in "".join(code).splitlines()]
+    return [(account or "root", command) for account, command in prompted]
+
+
 def follow(shell: Shell, page: str | Path, section: str = "", *, answers: str = "") -> str:
     """Run the code blocks of a page or of some of its sections, and return their output.
 
