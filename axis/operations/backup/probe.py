@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 
-def examine_folder(folder: Path, mount: str) -> dict[str, object]:
+def examine_folder(folder: Path, mount: str, *, is_writer: bool) -> dict[str, object]:
     """Return the fields of ``ShareStatus``. ``mount`` is set if the folder has been used before."""
     files, real = folder / "files", folder.resolve()
     missing = _list_mount_points("/etc/fstab") - _list_mount_points("/proc/self/mounts") - {"/"}
@@ -20,8 +20,8 @@ def examine_folder(folder: Path, mount: str) -> dict[str, object]:
     if is_missing or any(map(real.is_relative_to, missing)):
         return {"problem": "the backup server is not mounted"}
     disk = os.statvfs(folder)
-    # systemd shows the axis's services a read-only view of all file systems.
-    is_sandboxed = bool(disk.f_flag & os.statvfs("/").f_flag & os.ST_RDONLY)
+    # systemd shows all services but the backup's a read-only view of the folder.
+    is_sandboxed = not is_writer and bool(disk.f_flag & os.statvfs("/").f_flag & os.ST_RDONLY)
     if files.exists() and not is_sandboxed:
         if os.getuid() == 0:
             os.setuid(files.stat().st_uid)
@@ -44,7 +44,8 @@ def _list_mount_points(table: str) -> set[str]:
 
 if __name__ == "__main__":
     signal.alarm(60)  # in case the caller has ended
+    path, known_mount, role = sys.argv[1:]
     try:
-        json.dump(examine_folder(Path(sys.argv[1]), sys.argv[2]), sys.stdout)
+        json.dump(examine_folder(Path(path), known_mount, is_writer=role == "writer"), sys.stdout)
     except OSError as error:
         json.dump({"problem": error.strerror}, sys.stdout)

@@ -36,10 +36,13 @@ class ShareStatus(msgspec.Struct, frozen=True):
     done_at: dict[str, float] = {}  #: the time of each step's last success
 
 
-def probe_folder(folder: Path, mount: str = "", timeout_s: float = PROBE_TIMEOUT_S) -> ShareStatus:
+def probe_folder(
+    folder: Path, mount: str = "", timeout_s: float = PROBE_TIMEOUT_S, *, is_writer: bool = True
+) -> ShareStatus:
     """Examine a folder in a child process. A thread that hangs could keep this one from exiting."""
     if folder not in _ABANDONED or _ABANDONED[folder].poll() is not None:
-        words = (sys.executable, "-IS", probe.__file__, str(folder), mount)
+        role = "writer" if is_writer else "observer"
+        words = (sys.executable, "-IS", probe.__file__, str(folder), mount, role)
         null = subprocess.DEVNULL
         child = subprocess.Popen(words, stdin=null, stdout=subprocess.PIPE, stderr=null)
         try:
@@ -55,7 +58,7 @@ def probe_folder(folder: Path, mount: str = "", timeout_s: float = PROBE_TIMEOUT
 def inspect_share(settings: Settings, timeout_s: float) -> ShareStatus:
     """Return the backup folder's state. A sandboxed process relies on the last recorded write."""
     known = read_share_record(settings)
-    status = probe_folder(Path(known.path), known.mount, timeout_s)
+    status = probe_folder(Path(known.path), known.mount, timeout_s, is_writer=False)
     return replace(status, problem=known.problem) if status.is_sandboxed else status
 
 
@@ -70,8 +73,8 @@ def open_share(settings: Settings) -> BackupFolder:
     if backup := None if status.problem else BackupFolder(folder, settings):
         create_private_folder(backup.files, backup.service)
     record = replace(known, problem=status.problem, mount=status.mount or known.mount)
-    if record != known and not status.is_sandboxed:
-        # A full data disk must not prevent a backup.
+    if record != known:
+        # The home may be full, and is read-only for the file backup.
         with suppress(OSError), act_as(find_account(settings.path("").owner())):
             write_durably(settings.path(_RECORD), msgspec.json.encode(record))
     if not backup:
