@@ -7,7 +7,10 @@ system call, and the values survive a crash. ``axis metrics`` aggregates them.
 from __future__ import annotations
 
 import os
+import sys
+import threading
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
@@ -15,8 +18,11 @@ from typing import Any, Final
 
 #: The environment variable from which the library reads the folder.
 MULTIPROCESS_DIR_VARIABLE: Final = "PROMETHEUS_MULTIPROC_DIR"
+_MAX_SERIES_BYTES: Final = 1 << 15
 
 _counters: dict[str, Any] = {}
+_series: dict[tuple[str, ...], Any] = {}
+_creation_lock: Final = threading.Lock()
 
 
 def start_metrics(folder: Path, process: str) -> None:
@@ -26,41 +32,63 @@ def start_metrics(folder: Path, process: str) -> None:
     """
     if _counters:
         return
-    folder.mkdir(parents=True, exist_ok=True)
     os.environ[MULTIPROCESS_DIR_VARIABLE] = str(folder)
-    from prometheus_client import CollectorRegistry, Counter, Histogram, values
+    from prometheus_client import values
 
     # The library chooses between files and memory when it is imported, which may have been earlier.
     values.ValueClass = values.get_value_class()  # type: ignore[no-untyped-call]
-    registry = CollectorRegistry()
+    _counters.update(dict.fromkeys(metric.name for metric in PROCESS_METRICS))
     for metric in PROCESS_METRICS:
-        arguments = (metric.name, metric.en, metric.labels)
-        if metric.kind is MetricType.COUNTER:
-            _counters[metric.name] = Counter(*arguments, registry=registry)
-        else:
-            _counters[metric.name] = Histogram(
-                *arguments, registry=registry, buckets=metric.buckets
-            )
+        if not metric.labels:
+            _get_collector(metric.name, {})
     increment_counter("axis_process_starts", process=process)
 
 
 def increment_counter(name: str, by: float = 1, /, **labels: str) -> None:
     """Increment a counter metric."""
-    if _counters:
-        _get_collector(name, labels).inc(by)
+    if _counters and (series := _get_collector(name, labels)):
+        series.inc(by)
 
 
 def observe_histogram(name: str, value: float, /, **labels: str) -> None:
     """Record a value in a histogram metric."""
-    if _counters:
-        _get_collector(name, labels).observe(value)
+    if _counters and (series := _get_collector(name, labels)):
+        series.observe(value)
 
 
 def _get_collector(name: str, labels: dict[str, str]) -> Any:
-    found = _counters[name]
-    if tuple(labels) != METRICS[name].labels:
-        raise ValueError(f"metric {name} requires the labels {METRICS[name].labels}")
-    return found.labels(**labels) if labels else found
+    """Return a time series, or None while the disk has no space for it."""
+    metric, key = METRICS[name], (name, *labels.values())
+    if tuple(labels) != metric.labels:
+        raise ValueError(f"metric {name} requires the labels {metric.labels}")
+    if key not in _series:
+        from prometheus_client import Counter, Histogram
+
+        with _creation_lock, suppress(OSError):
+            _reserve_space(metric.kind)
+            arguments = (name, metric.en, metric.labels)
+            found = _counters[name] = _counters[name] or (
+                Counter(*arguments, registry=None)
+                if metric.kind is MetricType.COUNTER
+                else Histogram(*arguments, registry=None, buckets=metric.buckets)
+            )
+            _series[key] = found.labels(**labels) if labels else found
+    return _series.get(key)
+
+
+def _reserve_space(kind: MetricType) -> None:
+    """Allocate the blocks for another series. A write to a hole on a full disk causes SIGBUS."""
+    path = Path(os.environ[MULTIPROCESS_DIR_VARIABLE], f"{kind}_{os.getpid()}.db")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o666), "r+b") as file:
+        used = int.from_bytes(os.pread(file.fileno(), 4, 0), sys.byteorder)
+        try:
+            if sys.platform == "linux":
+                os.posix_fallocate(file.fileno(), 0, used + _MAX_SERIES_BYTES)
+        except OSError:
+            if not used:
+                path.unlink()  # the library cannot read an empty file
+            raise
 
 
 def stop_metrics() -> None:
@@ -69,6 +97,7 @@ def stop_metrics() -> None:
     This is intended for tests that share a process.
     """
     _counters.clear()
+    _series.clear()
     os.environ.pop(MULTIPROCESS_DIR_VARIABLE, None)
 
 
