@@ -31,6 +31,13 @@ def check_gateway_address(settings: Settings) -> None:
     check_address(settings.gateway)
 
 
+def check_gateway_settings(settings: Settings) -> None:
+    """Raise an ``AxisError`` if a rate limit or a TLS file cannot be used."""
+    from adapters.gateway.serve import check_settings
+
+    check_settings(settings)
+
+
 def serve_hub(settings: Settings) -> None:
     """Serve the AMQP API until the process receives SIGTERM or SIGINT."""
     from adapters.amqp.hub import run_hub

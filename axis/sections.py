@@ -78,6 +78,7 @@ class DoctorSettings(SettingsSection, frozen=True):
     express_s: float = 600.0  #: maximum wait of an urgent document for intake or notification
     normal_s: float = 3600.0  #: the same limit for all other documents
     disk_days: float = 30.0  #: days that free disk space must last at the past week's growth rate
+    database_folders: tuple[str, ...] = ()  #: PostgreSQL's data and WAL folders; default: detected
     quiet_factor: float = 3.0  #: a system is quiet after this multiple of its usual silence
     quiet_least_h: float = 8.0  #: minimum silence of a quiet system, in hours of working days
 

@@ -9,6 +9,7 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_json_object, print_message, print_rows
+from axis.commands.support.processes import run_as_process
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
@@ -33,10 +34,9 @@ def hub(session: CommandSession) -> None:
       AXIS_HUB_PREFETCH=64 axis hub
     """
     from adapters.amqp.hub import run_hub
-    from axis.workers.serve.startup import initialize_process
 
-    initialize_process(session.settings, "hub")
-    run_hub(session.settings)
+    with run_as_process(session, "hub"):
+        run_hub(session.settings)
 
 
 @click.command

@@ -86,7 +86,7 @@ class NoticeForwarder:
         noted_at = None
         while not stop.is_set():
             now = self._context.clock()
-            if noted_at is None or now - noted_at >= _PRESENCE_INTERVAL:
+            if noted_at is None or abs(now - noted_at) >= _PRESENCE_INTERVAL:
                 noted_at = now
                 await self._record_consumer(now)
             forwarded = 0

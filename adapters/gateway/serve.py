@@ -13,6 +13,7 @@ from typing import Final
 import uvicorn
 from starlette.types import ASGIApp
 
+from adapters.gateway.limits import GatewayRateLimiter, parse_rate
 from adapters.gateway.protocol import create_protocol_class
 from adapters.gateway.router import GatewayRouter
 from adapters.http_server import EmbeddedHttpServer
@@ -71,6 +72,13 @@ def check_address(settings: GatewaySettings) -> None:
         AxisError: ``gateway.address``: something else listens there.
     """
     _create_listen_socket(settings).close()
+
+
+def check_settings(settings: Settings) -> None:
+    """Raise an ``AxisError`` if a rate limit or a TLS file cannot be used."""
+    GatewayRateLimiter(settings.gateway)
+    parse_rate(settings.console.signin_rate, source="[console] signin_rate")
+    _build_uvicorn_config(settings, GatewayRouter({}, settings.gateway, lambda: 0))
 
 
 def _create_listen_socket(settings: GatewaySettings) -> socket.socket:

@@ -17,6 +17,7 @@ from axis.commands.support.output import (
     print_paragraph,
     print_rows,
 )
+from axis.commands.support.processes import run_as_process
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
@@ -369,7 +370,6 @@ def run(session: CommandSession) -> None:
       AXIS_HOME=var/axis axis peer run
     """
     from adapters.peer.process import run_peer_links
-    from axis.workers.serve.startup import initialize_process
 
-    initialize_process(session.settings, "peers")
-    run_peer_links(session.settings)
+    with run_as_process(session, "peers"):
+        run_peer_links(session.settings)

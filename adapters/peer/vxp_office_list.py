@@ -49,7 +49,7 @@ class VxpOfficeListReceiver:
             if last.failure or waiting:  # the longer a package waits, the less a new list will help
                 age = min((now - since for since in waiting), default=timedelta(0))
                 interval = min(interval, max(MIN_SYNC_INTERVAL, age / 2))
-            if now - last.tried_at < interval:
+            if abs(now - last.tried_at) < interval:
                 return 0
         with suppress(AxisError):  # it is recorded, and documents keep flowing
             await self.sync_offices(client, by=system_id)

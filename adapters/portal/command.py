@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.commands.support.processes import run_as_process
+
 if TYPE_CHECKING:
     from axis.commands.support.session import CommandSession
 
@@ -24,7 +26,6 @@ def portal(session: CommandSession) -> None:
       AXIS_HOME=var/axis axis portal
     """
     from adapters.portal.forwarder import run_portal_forwarder
-    from axis.workers.serve.startup import initialize_process
 
-    initialize_process(session.settings, "portal")
-    run_portal_forwarder(session.settings)
+    with run_as_process(session, "portal"):
+        run_portal_forwarder(session.settings)

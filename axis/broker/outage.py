@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from axis.errors import AxisError, FaultCategory
+from axis.outages import note_failure
 
 log = logging.getLogger(__name__)
 
@@ -34,6 +35,7 @@ async def run_with_reconnect(
         except AxisError as error:
             if error.fault is not FaultCategory.OUTAGE:
                 raise
+            note_failure(error, retry_s=pause_s)
             log.warning("waiting", extra={"code": error.code, "facts": dict(error.facts)})
             await sleep_unless_stopped(stop, add_jitter(pause_s))
             pause_s = min(pause_s * 2, RECONNECT_MAX_S)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from axis.commands.support.output import print_message
+from axis.commands.support.processes import run_as_process
 from axis.commands.support.session import CommandSession
 
 
@@ -25,14 +26,13 @@ def courier(session: CommandSession, once: bool) -> None:
     import asyncio
 
     from axis.services.systems.webhooks.keys import read_webhook_key
-    from axis.workers.serve.startup import initialize_process
     from axis.workers.webhooks.process import WebhookSender, run_webhook_sender
 
-    settings = session.settings
     if not once:
-        initialize_process(settings, "courier")
-        run_webhook_sender(settings)
+        with run_as_process(session, "courier"):
+            run_webhook_sender(session.settings)
         return
+    settings = session.settings
     key = read_webhook_key(settings.path(settings.courier.key))
 
     async def push() -> None:

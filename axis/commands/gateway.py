@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import click
 
+from axis.commands.support.processes import run_as_process
 from axis.commands.support.session import CommandSession
 
 
@@ -27,16 +28,14 @@ def gateway(session: CommandSession, host: str | None, port: int | None) -> None
     """
     import msgspec
 
-    from axis.workers.serve.startup import initialize_process
-
-    settings = session.settings
-    initialize_process(settings, "gateway")
-    gateway = settings.gateway
-    session.adapters.serve_gateway(
-        msgspec.structs.replace(
-            settings,
-            gateway=msgspec.structs.replace(
-                gateway, host=host or gateway.host, port=gateway.port if port is None else port
-            ),
+    with run_as_process(session, "gateway"):
+        settings = session.settings
+        gateway = settings.gateway
+        session.adapters.serve_gateway(
+            msgspec.structs.replace(
+                settings,
+                gateway=msgspec.structs.replace(
+                    gateway, host=host or gateway.host, port=gateway.port if port is None else port
+                ),
+            )
         )
-    )

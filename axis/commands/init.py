@@ -17,8 +17,11 @@ from axis.commands.support.session import CommandSession
     metavar="SECONDS",
     help="Keep trying for this long if the database or RabbitMQ is unavailable.",
 )
+@click.option(
+    "--check", is_flag=True, help="Only validate the settings, without contacting any server."
+)
 @click.pass_obj
-def init(session: CommandSession, wait_s: float) -> None:
+def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
     """Create the tables, keys, folders and queues that the installation is missing.
 
     The command also upgrades the database schema. It never replaces a key, and you can run it again
@@ -28,14 +31,20 @@ def init(session: CommandSession, wait_s: float) -> None:
     Examples:
       axis init
       axis init --wait 120
+      axis init --check
     """
     from axis.operations.embedded.lease import is_keeper_running
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.initialization import initialize_installation
     from axis.workers.serve.key_modes import repair_key_modes
+    from axis.workers.serve.validation import validate_settings
 
     restrict_file_permissions()
     settings = session.settings
+    if check:
+        validate_settings(settings, session.adapters, "serve")
+        print_message("the settings are valid")
+        return
     if not is_keeper_running(settings.path("rabbitmq")):
         settings = session.load_configured_settings()  # The saved broker address is outdated.
     for path in repair_key_modes(settings):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import click
 
+from axis.commands.support.processes import prevent_restart
 from axis.commands.support.session import CommandSession
 
 
@@ -31,7 +32,8 @@ def metrics(session: CommandSession, host: str | None, port: int | None) -> None
     from axis.commands.support.output import print_message
     from axis.workers.serve.metrics import run_metrics_server
 
-    settings = session.settings
+    with prevent_restart(session):
+        settings = session.settings
     configured = settings.metrics
     changed = msgspec.structs.replace(
         configured, host=host or configured.host, port=port or configured.port

@@ -9,6 +9,7 @@ import click
 
 from axis.commands.support.authorization import with_authorization
 from axis.commands.support.output import print_message
+from axis.commands.support.processes import run_as_process
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 from axis.trust.roles import REQUIRED_ROLES
@@ -39,21 +40,20 @@ def _run_notary(session: CommandSession, *, once: bool) -> None:
 
     from axis.services.installation.resources import check_database
     from axis.workers.notary.process import run_notary, sequence_pending_entries
-    from axis.workers.serve.startup import initialize_process
 
-    engine = session.engine
     if once:
+        engine = session.engine
         check_database(engine)
         print_message(
             "assigned indexes to {sequence_pending} ledger entries",
             sequence_pending=sequence_pending_entries(engine, session.settings),
         )
         return
-    initialize_process(session.settings, "notary")
-    stop = threading.Event()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: stop.set())
-    run_notary(engine, session.settings, stop)
+    with run_as_process(session, "notary"):
+        stop = threading.Event()
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, lambda *_: stop.set())
+        run_notary(session.engine, session.settings, stop)
 
 
 @notary.command

@@ -92,9 +92,12 @@ def purge(session: CommandSession, yes: bool, as_json: bool) -> None:
     from axis.services.accounts.access_log_days import count_expired_accesses, purge_access_log
     from axis.services.attachments.cleanup import clean_up_attachments
     from axis.services.installation.resources import open_body_store, open_sealer
+    from axis.services.installation.system_clock import find_clock_ahead
     from axis.services.retention.purge import count_expired_bodies, purge_expired_bodies
 
     settings, now = session.settings, datetime.now(UTC)
+    if problem := find_clock_ahead(session.engine, now):
+        raise problem
     retentions, would_go, size_bytes = count_expired_bodies(
         session.engine, settings.retention, now=now
     )

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from axis.commands.support.output import print_message, print_refusal
+from axis.commands.support.processes import prevent_restart, run_as_process
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
@@ -44,6 +45,7 @@ def serve(session: CommandSession, private_broker: bool) -> None:
     """
     import multiprocessing
 
+    from axis.operations.alerts.direct import DirectAlerter
     from axis.services.installation.resources import get_console_url, open_database
     from axis.settings import RUNNING_SETTINGS_FILE
     from axis.workers.process import restrict_file_permissions
@@ -65,7 +67,7 @@ def serve(session: CommandSession, private_broker: bool) -> None:
         engine = open_database(settings.database_url)
         stack.callback(engine.dispose)
         waiter = ServerWaiter(stop, partial(_print_outage, lang=session.lang))
-        if not waiter.wait_for_database(engine):
+        if not waiter.wait_for_database(engine, DirectAlerter(settings).report):
             return
         engine.dispose()  # the forks must not inherit its connection
         prepare_installation_in_fork(settings)
@@ -80,6 +82,7 @@ def serve(session: CommandSession, private_broker: bool) -> None:
             get_process_targets(settings, session.adapters, listening=listening),
             before=partial(initialize_process, is_waiting=waiter.is_waiting),
             on_demand=partial(get_on_demand_targets, adapters=session.adapters, engine=engine),
+            is_reporting=True,
         )
         supervisor.start(fork=True)  # no thread or connection may be open here
         stack.callback(
@@ -120,8 +123,13 @@ def serve(session: CommandSession, private_broker: bool) -> None:
 
 
 def _choose_addresses(session: CommandSession, private_broker: bool) -> Settings:
-    """Return the configured settings with addresses on which the processes can listen."""
-    settings = session.load_configured_settings()
+    """Return the validated settings with addresses on which the processes can listen."""
+    from axis.workers.process import call_in_fork
+    from axis.workers.serve.validation import validate_settings
+
+    with prevent_restart(session):
+        settings = session.load_configured_settings()
+        call_in_fork(partial(validate_settings, settings, session.adapters, "serve"))
     if private_broker:
         settings = _avoid_default_port_conflict(settings, session.adapters)
     session.adapters.check_gateway_address(settings)
@@ -240,20 +248,22 @@ def relay(session: CommandSession, workers: int | None) -> None:
     from axis.workers.serve.startup import initialize_process
     from axis.workers.serve.supervise import ProcessSupervisor
 
-    settings = session.settings
-    count = workers or settings.relay.workers
-    initialize_process(settings, "relay")
-    if count == 1:
-        run_relay_worker(settings)
-        return
-    stop = _install_stop_handlers()
-    settings = msgspec.structs.replace(
-        settings, relay=msgspec.structs.replace(settings.relay, workers=count)
-    )
-    targets = {f"relay-{number}": run_relay_worker for number in range(count)}
-    supervisor = ProcessSupervisor(settings, targets, before=initialize_process)
-    supervisor.start()
-    try:
-        supervisor.watch(stop)
-    finally:
-        supervisor.stop()
+    with run_as_process(session, "relay"):
+        settings = session.settings
+        count = workers or settings.relay.workers
+        if count == 1:
+            run_relay_worker(settings)
+            return
+        stop = _install_stop_handlers()
+        settings = msgspec.structs.replace(
+            settings, relay=msgspec.structs.replace(settings.relay, workers=count)
+        )
+        targets = {f"relay-{number}": run_relay_worker for number in range(count)}
+        supervisor = ProcessSupervisor(
+            settings, targets, before=initialize_process, is_reporting=True
+        )
+        supervisor.start()
+        try:
+            supervisor.watch(stop)
+        finally:
+            supervisor.stop()

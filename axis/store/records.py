@@ -20,3 +20,15 @@ def select_record(connection: sa.Connection, name: str) -> dict[str, Any]:
 def upsert_record(connection: sa.Connection, name: str, value: Mapping[str, Any]) -> None:
     """Insert or replace a record."""
     upsert_rows(connection, INSTALLATION_RECORD, [{"name": name, "value": value}])
+
+
+def select_records(connection: sa.Connection, prefix: str) -> dict[str, dict[str, Any]]:
+    """Return the records whose names start with a prefix, by name."""
+    name = INSTALLATION_RECORD.c.name
+    query = sa.select(INSTALLATION_RECORD).where(name.startswith(prefix)).order_by(name)
+    return {row.name: row.value for row in connection.execute(query)}
+
+
+def delete_record(connection: sa.Connection, name: str) -> None:
+    """Delete a record if it exists."""
+    connection.execute(sa.delete(INSTALLATION_RECORD).where(INSTALLATION_RECORD.c.name == name))

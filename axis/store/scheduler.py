@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 import sqlalchemy as sa
@@ -13,8 +13,11 @@ from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, row_to_delivery
+from axis.store.tables.attachments import PACKAGE_ATTACHMENT
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.delivery_tracking import SCHEDULER_ROUND
+from axis.store.tables.delivery_tracking import SCHEDULER_ROUND, SYSTEM_HEALTH
+from axis.store.tables.peers import PEER_HELD_ITEM, PEER_REFUSAL, PEER_RELAY
+from axis.store.tables.webhooks import WEBHOOK_HEALTH, WEBHOOK_PUSH
 
 
 class SchedulerRun(NamedTuple):
@@ -50,7 +53,17 @@ def build_elapsed_filter(
     With ``now``, a time far in the future also matches, as in :func:`build_due_filter`.
     """
     is_old = column < before
-    return is_old if now is None else sa.or_(is_old, column > now + MAX_RETRY_DELAY)
+    return is_old if now is None else sa.or_(is_old, column > now + timedelta(minutes=10))
+
+
+def advance_future_retries(connection: sa.Connection, now: datetime) -> None:
+    """Make all retries and leases due, because a clock that was ahead may have scheduled them."""
+    for column in (
+        *(SYSTEM_HEALTH.c.next_try_at, WEBHOOK_HEALTH.c.next_try_at, WEBHOOK_PUSH.c.due_at),
+        *(PEER_RELAY.c.ask_at, PEER_REFUSAL.c.again_at, PEER_HELD_ITEM.c.again_at),
+        PACKAGE_ATTACHMENT.c.check_due_at,
+    ):
+        connection.execute(sa.update(column.table).where(column > now).values({column: now}))
 
 
 def list_held_deliveries(

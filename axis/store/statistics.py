@@ -114,9 +114,13 @@ def list_counted_hours(connection: sa.Connection, *, since: datetime) -> dict[da
     return {row.hour: row.counted_at for row in connection.execute(query)}
 
 
-def find_last_counted_hour(connection: sa.Connection) -> datetime | None:
+def find_last_counted_hour(
+    connection: sa.Connection, until: datetime | None = None
+) -> datetime | None:
     """Return the last hour for which traffic counts were computed."""
     query = sa.select(TRAFFIC_HOUR.c.hour).order_by(TRAFFIC_HOUR.c.hour.desc()).limit(1)
+    if until is not None:  # a wrong clock may have left hours in the future
+        query = query.where(TRAFFIC_HOUR.c.hour <= until)
     found: datetime | None = connection.scalar(query)
     return found
 

@@ -91,6 +91,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "type decline": AdminRole.REGISTRAR,
     "hold": AdminRole.KEEPER,
     "purge": AdminRole.KEEPER,
+    "clock confirm": AdminRole.ADMINISTRATOR,
     "console account add": AdminRole.ADMINISTRATOR,
     "console account remove": AdminRole.ADMINISTRATOR,
     "console account reset": AdminRole.ADMINISTRATOR,

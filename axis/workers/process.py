@@ -30,6 +30,20 @@ def can_fork() -> bool:
     return count == 1
 
 
+def call_in_fork(work: Callable[[], None]) -> None:
+    """Call a function without keeping its imports. If it fails, repeat it here for its error."""
+    if can_fork():
+        if (pid := os.fork()) == 0:
+            try:
+                work()
+                os._exit(0)
+            finally:
+                os._exit(1)
+        if os.waitpid(pid, 0)[1] == 0:
+            return
+    work()
+
+
 def run_until_signal(work: Callable[[asyncio.Event], Awaitable[None]]) -> None:
     """Run an async function, passing it an event that is set on SIGTERM or SIGINT."""
 

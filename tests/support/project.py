@@ -72,7 +72,7 @@ def commands() -> Iterator[tuple[str, click.Command]]:
             assert command is not None
             if isinstance(command, click.Group):
                 yield from walk(command, f"{words}{word} ")
-            else:
+            if getattr(command, "invoke_without_command", True):
                 yield f"{words}{word}", command
 
     yield from walk(axis_words, "")
@@ -104,7 +104,8 @@ def refuse_wrong_call(line: str) -> None:
             break
         command = below
         words.pop(0)
-    if isinstance(command, click.Group):
+    has_option = getattr(command, "invoke_without_command", False) and "".join(words)[:1] == "-"
+    if isinstance(command, click.Group) and not has_option:
         if words and words[0] not in {"--help", "--version", "…"}:
             raise click.UsageError(f"no such command: {line}")
         return

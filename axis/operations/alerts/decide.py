@@ -40,6 +40,15 @@ _INTAKE_STOPPED: Final = frozenset(
     {"doctor.peer-delayed", "doctor.peer-down", "doctor.system-quiet"}
 )
 _LEDGER_STOPPED: Final = _INTAKE_STOPPED | {"doctor.witness-late", "notary.cosigners-overdue"}
+#: What only seems to be late or expired while the clock is wrong.
+_CLOCK_WRONG: Final = frozenset(
+    {"clock.gap", "doctor.clock-differs", "doctor.notary-behind", "doctor.witness-late"}
+    | {"doctor.backup-overdue", "doctor.system-quiet", "doctor.system-not-fetching"}
+    | {"doctor.system-unreached", "doctor.systems-disconnected", "doctor.most-disconnected"}
+    | {"doctor.certificate-ends", "doctor.certificate-urgent", "doctor.token-ends"}
+    | {"doctor.list-stale", "doctor.list-ended", "doctor.path-invalid", "doctor.policy-ends"}
+    | {"certificate.list-not-fetched", "certificate.answer-not-fetched"}
+)
 #: What follows when a supporting server does not answer, by the kind of server.
 _SERVER_DOWN: Final[Mapping[str, frozenset[str]]] = {
     "mail": frozenset({"doctor.alert-undelivered", "alert.mail-unsent"}),
@@ -52,6 +61,7 @@ _SERVER_DOWN: Final[Mapping[str, frozenset[str]]] = {
 #: The alarms that follow from each cause, whose own alert is enough.
 CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "doctor.disk-full": _INTAKE_STOPPED
+    | {"doctor.process-failed", "doctor.relay-failed", "doctor.notary-behind"}
     | {"body.store-unavailable", "doctor.backup-disk", "doctor.broker-alarm"}
     | {"doctor.backup-unreachable"},
     "doctor.backup-unreachable": frozenset(
@@ -62,6 +72,8 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     | {"doctor.backup-disk", "doctor.backup-overdue", "doctor.slot-behind", "doctor.notary-behind"}
     | {"doctor.backlog", "doctor.packages-unjudged", "doctor.untold"},
     "doctor.broker-alarm": _INTAKE_STOPPED | {"amqp.session-failing"},
+    **dict.fromkeys(("clock.ahead", "clock.behind", "clock.jumped"), _CLOCK_WRONG),
+    "doctor.relay-failed": _INTAKE_STOPPED | {"doctor.no-consumer", "doctor.packages-unjudged"},
     "doctor.system-without-account": frozenset({"amqp.session-failing"}),
     "doctor.peer-down": frozenset(
         {"doctor.peer-delayed", "doctor.peer-offices", "doctor.system-quiet"}

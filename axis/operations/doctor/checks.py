@@ -10,6 +10,7 @@ from axis.operations.doctor import (
     database,
     machine,
     peers,
+    processes,
     rabbitmq,
     services,
     traffic,
@@ -112,6 +113,15 @@ ALL_CHECKS: Final = (
         "accurate time",
         why_vi="thời hạn xử lý, hiệu lực của chứng thư số và thứ tự ghi sổ cái đều phụ thuộc vào "
         "giờ hệ thống",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
+        name="processes",
+        look=processes.check_processes,
+        en="no process reports a failure or a wrong clock",
+        vi="không có tiến trình nào báo lỗi hoặc chạy sai giờ",
+        why_en="a process that is restarted again and again does none of its work",
+        why_vi="tiến trình liên tục phải khởi động lại thì không xử lý được công việc",
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(
@@ -408,7 +418,7 @@ ALL_CHECKS: Final = (
     ),
     HealthCheck(
         name="clock",
-        look=traffic.check_scheduler,
+        look=processes.check_scheduler,
         en="the scheduler, which repeats notifications, expires deliveries and sends "
         "reminders and alerts, is running",
         vi="tiến trình lập lịch đang chạy để gửi lại thông báo, xử lý văn bản quá hạn chuyển "

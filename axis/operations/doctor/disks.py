@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import os
+import re
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -11,6 +14,7 @@ VOLATILE_FILE_SYSTEMS: Final = frozenset({"tmpfs", "ramfs"})
 _NETWORK_FILE_SYSTEMS: Final = frozenset(
     {"nfs", "nfs4", "cifs", "smb3", "9p", "fuse.sshfs", "glusterfs"}
 )
+DEBIAN_CLUSTERS: Final = Path("/etc/postgresql")
 
 
 class FreeSpace(NamedTuple):
@@ -37,7 +41,7 @@ def get_file_system_type(path: Path) -> str:
     existing = str(_find_existing_path(path).resolve())
     best, kind = "", "unknown"
     try:
-        lines = Path("/proc/mounts").read_text(encoding="utf-8", errors="replace").splitlines()
+        lines = Path("/proc/self/mounts").read_text(encoding="utf-8", errors="replace").splitlines()
     except OSError:
         return kind
     for line in lines:
@@ -49,6 +53,24 @@ def get_file_system_type(path: Path) -> str:
     return kind
 
 
+def find_postgresql_folders(server: Mapping[str, str]) -> list[Path]:
+    """Return the data and WAL folders of a local server with these settings, if they are known."""
+    data = server.get("data_directory")
+    if not data and (cluster := server.get("cluster_name")):
+        with suppress(OSError, IndexError):
+            text = (DEBIAN_CLUSTERS / cluster / "postgresql.conf").read_text(errors="replace")
+            data = re.findall(r"(?m)^\s*data_directory\s*=\s*'([^']+)'", text)[-1]
+    return [Path(data), Path(data, "pg_wal")] if data else []
+
+
+def is_hidden_mount(path: Path) -> bool:
+    """Return whether a disk is mounted at a path that this account cannot reach."""
+    with suppress(OSError):
+        mounts = Path("/proc/self/mounts").read_text(errors="replace")
+        return not os.access(path, os.F_OK) and f" {path} " in mounts
+    return False
+
+
 def is_network_file_system(kind: str) -> bool:
     """Return whether a file system type is a network file system."""
     return kind in _NETWORK_FILE_SYSTEMS
@@ -56,6 +78,6 @@ def is_network_file_system(kind: str) -> bool:
 
 def _find_existing_path(path: Path) -> Path:
     """Return the path if it exists, or else its nearest existing ancestor."""
-    while not path.exists() and path != path.parent:
+    while not os.path.exists(path) and path != path.parent:  # noqa: PTH110  it may be forbidden
         path = path.parent
     return path

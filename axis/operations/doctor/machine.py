@@ -16,14 +16,22 @@ from axis.broker.errors import BusUnavailableError
 from axis.errors import AxisError
 from axis.formats.forms import resolve_saved_path
 from axis.ledger.tokenuri import is_token_uri
-from axis.operations.doctor.disks import VOLATILE_FILE_SYSTEMS, get_file_system_type, get_free_space
+from axis.operations.doctor.disks import (
+    VOLATILE_FILE_SYSTEMS,
+    find_postgresql_folders,
+    get_file_system_type,
+    get_free_space,
+    is_hidden_mount,
+)
 from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.services.installation.system_clock import load_trusted_time
 from axis.settings import RUNNING_SETTINGS_FILE, Settings
 from axis.store.bodies import open_configured_body_store
 from axis.store.bodies.errors import BodyCorruptError, BodyStoreFullError
 from axis.store.bodies.opening import check_bucket_safety
 from axis.store.checks import count_bytes_received, select_server_time
 from axis.store.engine import transaction
+from axis.store.server_location import select_local_server_settings
 from axis.trust.file_modes import is_accessible_by_others
 
 _WEEK: Final = timedelta(days=7)
@@ -32,6 +40,8 @@ _LOOPBACK_PREFIXES: Final = ("127.", "localhost", "::1")
 _HTTP_DATE_RESOLUTION_S: Final = 1.0
 _URL_PASSWORD_PATTERN: Final = re.compile(rb"://[^/\s:]*:[^/\s@]+@")
 _MB: Final = 1_000_000
+#: Twice PostgreSQL's default ``max_wal_size``.
+_MIN_DATABASE_FREE_BYTES: Final = 2000 * _MB
 
 
 def check_settings(context: CheckContext, findings: CheckFindings) -> None:
@@ -155,15 +165,42 @@ def check_disk_space(context: CheckContext, findings: CheckFindings) -> None:
             findings.add(AxisError("doctor.disk-full", path=str(path), free_mb=free_mb, days=0))
         elif days is not None and days < settings.doctor.disk_days:
             findings.add(AxisError("doctor.disk", path=str(path), free_mb=free_mb, days=days))
+    for path in _list_database_folders(context, findings):
+        space = get_free_space(path)
+        if space.device not in seen:
+            seen.add(space.device)
+            free_mb = space.free_bytes // _MB
+            findings.note(**{f"free_mb_of_{path.name}": free_mb})
+            if space.free_bytes < _MIN_DATABASE_FREE_BYTES or space.free_files < 1000:
+                findings.add(AxisError("doctor.database-disk", path=str(path), free_mb=free_mb))
+
+
+def _list_database_folders(context: CheckContext, findings: CheckFindings) -> list[Path]:
+    """Return PostgreSQL's folders, and report the first whose disk cannot be determined."""
+    if context.engine.name != "postgresql":
+        return []
+    if folders := [Path(name) for name in context.settings.doctor.database_folders]:
+        hidden = list(filter(is_hidden_mount, folders))
+    else:
+        with transaction(context.engine) as connection:
+            folders = find_postgresql_folders(select_local_server_settings(connection))
+        hidden = [path for path in folders if not os.access(path, os.F_OK)]
+    if hidden or not folders:
+        path = str(hidden[0]) if hidden else "PGDATA"
+        findings.add(AxisError("doctor.database-disk-unwatched", path=path))
+    return [path for path in folders if path not in hidden]
 
 
 def check_clocks(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the clocks of this machine, the database and RabbitMQ agree."""
     max_skew_s = context.settings.doctor.clock_s
     with transaction(context.engine) as connection:
+        trusted = load_trusted_time(connection)
         before = context.now()
         theirs = select_server_time(connection)
         ours = before + (context.now() - before) / 2
+    if trusted and (problem := trusted.find_problem(ours)):
+        findings.add(problem)
     if theirs is not None:
         _check_clock_skew("the database", (theirs - ours).total_seconds(), max_skew_s, findings)
     try:

@@ -19,10 +19,12 @@ from cryptography.x509.ocsp import OCSPCertStatus
 
 from axis.directory.values import SystemState
 from axis.errors import AxisError
+from axis.operations.doctor.processes import find_failures
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.audit.renewal import list_record_problems
 from axis.services.certificates.registry import CertificatePathChecker
 from axis.services.certificates.trust_source import TrustSource
+from axis.services.installation.process_failures import list_failures
 from axis.services.ledger.cosigning import parse_witness
 from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.witness_monitor import require_cosignatures
@@ -308,12 +310,16 @@ def check_notary(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the notary is running and signs new ledger entries in time."""
     with transaction(context.engine) as connection:
         behind = select_notary_backlog(connection)
+        has_reported = list_failures(connection, context.now(), "notary")
     findings.note(
         unsigned=behind.entries,
         signed_at=behind.signed_at.isoformat(timespec="seconds") if behind.signed_at else None,
     )
     if rollback := find_rollback(context.engine, context.settings):
         findings.add(rollback)
+        return
+    if has_reported:
+        findings.troubles += find_failures(context, "notary")
         return
     if not is_role_lock_held(context.engine, "notary"):
         findings.add(AxisError("doctor.process-away", process="notary"))

@@ -36,15 +36,17 @@ ACCESS_LOG_ID: Final = uuid5(NAMESPACE_URL, "urn:axis:readings")
 DAY_CLOSE_DELAY: Final = timedelta(hours=1)
 
 
-def record_daily_digests(engine: sa.Engine, sealer: EntrySealer, *, now: datetime) -> int:
+def record_daily_digests(
+    engine: sa.Engine, sealer: EntrySealer, *, now: datetime, until: datetime | None = None
+) -> int:
     """Record a hash of each completed day's access log in the ledger.
 
-    Return the number of days that were recorded.
+    Return the number of days that were recorded. Days that end after ``until`` stay open.
 
     Raises:
         DatabaseUnavailableError: the next call records the remaining days.
     """
-    today = (now - DAY_CLOSE_DELAY).astimezone(VIETNAM_TIMEZONE).date()
+    today = ((until or now) - DAY_CLOSE_DELAY).astimezone(VIETNAM_TIMEZONE).date()
     with transaction(engine) as connection:
         first = find_oldest_access_time(connection)
         closed, _ = _load_daily_digests(connection)

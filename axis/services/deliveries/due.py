@@ -36,6 +36,7 @@ from axis.services.deliveries.reminders import ReminderSender
 from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
 from axis.services.documents.migration import migrate_next_batch
 from axis.services.documents.reading import read_documents
+from axis.services.installation.system_clock import find_clock_ahead
 from axis.settings import SchedulerSettings
 from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.delivery_changes import save_changes
@@ -106,9 +107,10 @@ class DeliveryScheduler:
         self._reroute(self._load_directory(), _is_outdated)
         self._check_routes(self._load_directory(), _list_refused_by_link)
         self._correct_misdeliveries(self._load_directory())
-        if current_round.resumes_at is None:
-            self.expire_deliveries()
-        self.send_reminders()
+        if not find_clock_ahead(self.engine, current_round.at):
+            if current_round.resumes_at is None:
+                self.expire_deliveries()
+            self.send_reminders()
         self._aged_at = current_round.at
 
     def send_reminders(self) -> int:

@@ -52,7 +52,7 @@ def timestamp_latest_checkpoint(
     if last is not None:
         if last.token is not None and last.size >= checkpoint.size:
             return None
-        if now() - last.asked_at < timedelta(seconds=settings.notary.tsa_every_s):
+        if abs(now() - last.asked_at) < timedelta(seconds=settings.notary.tsa_every_s):
             return None
     # 2. Request it, and verify the response.
     asked_at = now()

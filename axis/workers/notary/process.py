@@ -16,6 +16,8 @@ import sqlalchemy as sa
 from axis.errors import AxisError, FaultCategory
 from axis.ledger.errors import NotaryBusyError
 from axis.metrics import increment_counter
+from axis.outages import note_failure
+from axis.services.installation.process_failures import describe_crash
 from axis.services.ledger.witness_monitor import WitnessMonitor
 from axis.settings import Settings
 from axis.store.ledger import has_inbox_entries
@@ -62,11 +64,13 @@ def run_notary(
                 # Another notary is active; publish its checkpoints on this machine.
                 follower.run_round()
                 stop.wait(_STANDBY_RETRY_S)
-        except AxisError as error:
+        except (AxisError, OSError) as failure:  # such as a full disk
+            error = describe_crash(failure)
             if error.fault is FaultCategory.AXIS:
                 raise
             # Work in progress was committed either fully or not at all. The next takeover continues
             # from the database.
+            note_failure(error, retry_s=_STANDBY_RETRY_S)
             extra = {"code": error.code, "facts": error.facts}
             _LOG.warning("this notary is no longer the active notary", extra=extra)
             stop.wait(_STANDBY_RETRY_S)

@@ -14,6 +14,7 @@ from axis.ledger.checkpoint import Checkpoint
 from axis.ledger.continuation import build_continuation_entry
 from axis.ledger.entry import SealedLedgerEntry
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
+from axis.services.installation.system_clock import find_clock_ahead, load_trusted_time
 from axis.services.ledger.cosigning import record_witness_objections
 from axis.services.ledger.rollback import find_stop, record_contradicting_files, record_objection
 from axis.services.ledger.signing import (
@@ -136,9 +137,13 @@ class ActiveNotary:
             self._log = log
             return log
         if latest is not None and latest > log:
+            if self._is_trusted(now):
+                return latest  # it was opened too early, and a closed log never grows again
             year = str(get_log_year(latest))
             raise AxisError("notary.clock-backwards", expected=year, got=now.isoformat())
         if latest is not None:
+            if find_clock_ahead(self._engine, now):
+                return latest  # closing a year cannot be undone
             self._publish(latest)
         with transaction(self._engine) as connection:
             require_notary_epoch(connection, self.epoch)
@@ -166,7 +171,15 @@ class ActiveNotary:
         if self._publisher is None or self._publisher[0] != log or is_over:
             self._publisher = (log, self._open_publisher(log))
         publisher = self._publisher[1]
-        publisher.advance(lambda: self._clock.check(signed_at=publisher.signed_at))
+        signed_at, now = publisher.signed_at, self._clock.check(signed_at=None)
+        if signed_at and signed_at > now and self._is_trusted(now):
+            signed_at = None  # the clock was ahead at the last signature
+        publisher.advance(lambda: self._clock.check(signed_at=signed_at))
+
+    def _is_trusted(self, now: datetime) -> bool:
+        with transaction(self._engine) as connection:
+            trusted = load_trusted_time(connection)
+        return trusted is not None and not trusted.is_behind(now)
 
     def _open_publisher(self, log: int) -> LogPublisher:
         engine, settings, now = self._engine, self._settings, self._clock.check(signed_at=None)

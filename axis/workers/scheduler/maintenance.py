@@ -19,6 +19,7 @@ from axis.services.attachments.cleanup import AttachmentCleanupResult, clean_up_
 from axis.services.certificates import revocation
 from axis.services.certificates.trust_source import open_trust_source
 from axis.services.installation.alarms import clear_other_alarms
+from axis.services.installation.system_clock import find_certain_time
 from axis.services.recovery.items import RECENT_PACKAGES, record_lost_content
 from axis.settings import Settings
 from axis.store.alarms import mark_alarms_ended, save_alarm, select_alarms
@@ -57,7 +58,8 @@ class MaintenanceJob:
             DatabaseUnavailableError: the database cannot be reached.
         """
         self.fetch_revocation_lists()
-        revocation.purge_expired_revocation_data(self._trust, self.settings, now=self.clock())
+        now = find_certain_time(self.engine, self.clock())
+        revocation.purge_expired_revocation_data(self._trust, self.settings, now=now)
         self.remove_unused_attachments()
         record_lost_content(self.engine, self.settings, intact=RECENT_PACKAGES)
 
@@ -126,7 +128,7 @@ class MaintenanceJob:
             self.engine,
             open_configured_body_store(self.settings),
             self.settings.parts,
-            now=self.clock(),
+            now=find_certain_time(self.engine, self.clock()),
         )
 
     def _update_alarms(self, code: str, failed: dict[str, Refusal], fetched: list[str]) -> None:

@@ -38,6 +38,7 @@ from axis.services.deliveries.invariants import CHECK_INTERVAL_S, InvariantCheck
 from axis.services.deliveries.notification import DeliveryNotifier, list_systems_to_notify
 from axis.services.installation.alarms import retry_alert_messages
 from axis.services.installation.resources import open_body_store, open_sealer
+from axis.services.installation.system_clock import TOLERANCE, find_certain_time, find_clock_ahead
 from axis.services.packages.pending import PARKED_CHECK_ROUNDS, PackageResubmitter
 from axis.services.packages.signxml_checks import SignxmlChecker
 from axis.services.systems.connection_checks import send_due_checks
@@ -103,7 +104,10 @@ class SchedulerProcess:
                     use_local_commits(self._engine) as alert_engine,
                 ):
                     async with self._run_background_tasks(alert_engine):
-                        while not stop.is_set():
+                        # After a step back, new tasks forget the delays that they have noted.
+                        last = self._clock()
+                        while not stop.is_set() and (now := self._clock()) > last - TOLERANCE:
+                            last = now
                             await self.run_round()
                             await sleep_unless_stopped(stop, self._settings.clock.interval_s)
                             await asyncio.to_thread(lock.check)
@@ -151,22 +155,25 @@ class SchedulerProcess:
                 await asyncio.sleep(1)
 
         async def maintain() -> None:
+            until = await asyncio.to_thread(find_certain_time, self._engine, self._clock())
             await asyncio.to_thread(
-                record_daily_digests, self._engine, self._sealer, now=self._clock()
+                record_daily_digests, self._engine, self._sealer, now=self._clock(), until=until
             )
             await asyncio.to_thread(upkeep.run_round)
 
         async def write_reports() -> None:
             # After an outage there is much to catch up on; the pause leaves time for other tasks.
-            while await asyncio.to_thread(reports.run_round):  # noqa: ASYNC110  not a busy wait
+            while await self._run_unless_ahead(reports.run_round):  # noqa: ASYNC110  no busy wait
                 await asyncio.sleep(1)
 
         async def renew_records() -> None:
-            await asyncio.to_thread(renew_evidence_records, self._engine, settings, self._clock())
+            await self._run_unless_ahead(
+                partial(renew_evidence_records, self._engine, settings, self._clock())
+            )
 
         fetch_responses = partial(asyncio.to_thread, upkeep.fetch_ocsp_responses)
         retry_lists = partial(asyncio.to_thread, upkeep.retry_revocation_lists)
-        index_and_count = partial(asyncio.to_thread, follower.run_round)
+        index_and_count = partial(self._run_unless_ahead, follower.run_round)
         signxml_s = settings.trust.signxml_every_s
         repeat = partial(run_periodically, self._engine, self._clock)
         works = [
@@ -198,6 +205,11 @@ class SchedulerProcess:
             await asyncio.gather(*tasks, return_exceptions=True)
             await asyncio.to_thread(checker.close)
             await asyncio.to_thread(signxml.close)
+
+    async def _run_unless_ahead(self, work: Callable[[], object]) -> object:
+        """Run work whose results are permanent, unless the clock may be days ahead."""
+        check = partial(find_clock_ahead, self._engine, is_running=True)
+        return await asyncio.to_thread(lambda: None if check(self._clock()) else work())
 
     def _list_monitoring_tasks(
         self, alert_engine: sa.Engine, upkeep: MaintenanceJob

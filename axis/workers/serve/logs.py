@@ -53,15 +53,7 @@ def configure_logging(
     Raises:
         AxisError: ``settings.invalid``: the format or level is unknown.
     """
-    for key, value, known in (
-        ("format", settings.format, _LOG_FORMATS),
-        ("level", settings.level, _LOG_LEVELS),
-    ):
-        if value not in known:
-            reason = (
-                f"[logs] {key} = {value!r} is not supported; valid values are {', '.join(known)}"
-            )
-            raise AxisError("settings.invalid", source="[logs]", reason=reason)
+    check_log_settings(settings)
     handler = _AxisLogHandler(sys.stderr)
     handler.addFilter(lambda record: _filter_outage(record, is_waiting))
     handler.setFormatter(
@@ -74,6 +66,19 @@ def configure_logging(
     root.setLevel(settings.level.upper())
     for name in _BRIEF_TRACEBACK_LOGGERS:  # below warnings they only log their internals
         logging.getLogger(name).setLevel(max(root.level, logging.WARNING))
+
+
+def check_log_settings(settings: LogSettings) -> None:
+    """Raise ``settings.invalid`` if the format or the level is unknown."""
+    for key, value, known in (
+        ("format", settings.format, _LOG_FORMATS),
+        ("level", settings.level, _LOG_LEVELS),
+    ):
+        if value not in known:
+            reason = (
+                f"[logs] {key} = {value!r} is not supported; valid values are {', '.join(known)}"
+            )
+            raise AxisError("settings.invalid", source="[logs]", reason=reason)
 
 
 def _filter_outage(record: logging.LogRecord, is_waiting: c_bool | None) -> bool:

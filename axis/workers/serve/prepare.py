@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import secrets
 from pathlib import Path
@@ -22,7 +21,7 @@ from axis.settings import RUNNING_SETTINGS_FILE, Settings
 from axis.store.engine import require_durability
 from axis.store.migrate import upgrade_schema
 from axis.trust.access.sealing import KEY_BYTES
-from axis.workers.process import can_fork
+from axis.workers.process import call_in_fork
 
 #: Settings lines written by earlier releases that would override the current private RabbitMQ. They
 #: hold the old address with a generated password, and an empty management API address.
@@ -65,16 +64,7 @@ def prepare_installation_in_fork(settings: Settings) -> None:
     The caller must not have an open connection. After a failure, this process repeats the
     preparation, and so raises the errors of :func:`prepare_installation`.
     """
-    if can_fork():
-        if (pid := os.fork()) == 0:
-            try:
-                prepare_installation(settings)
-                os._exit(0)
-            finally:
-                os._exit(1)
-        if os.waitpid(pid, 0)[1] == 0:
-            return
-    prepare_installation(settings)
+    call_in_fork(lambda: prepare_installation(settings))
 
 
 def write_running_settings(settings: Settings) -> Path:

@@ -30,6 +30,9 @@ class AdapterProcesses(Protocol):
         The error code on failure is ``gateway.address``.
         """
 
+    def check_gateway_settings(self, settings: Settings) -> None:
+        """Raise an ``AxisError`` if a rate limit or a TLS file cannot be used."""
+
     def serve_hub(self, settings: Settings) -> None:
         """Run the AMQP API."""
 

@@ -56,9 +56,23 @@ class ServerWaiter:
         self._reported: set[object] = set()
         self.is_waiting: c_bool = RawValue(c_bool)  #: shared with the supervised processes
 
-    def wait_for_database(self, engine: sa.Engine) -> bool:
-        """Wait for a database that cannot lose commits. Return False if stopped first."""
-        return self._wait(lambda: self._repeat(lambda: require_durability(engine)))
+    def wait_for_database(
+        self, engine: sa.Engine, alert: Callable[[list[AxisError]], None] = lambda _: None
+    ) -> bool:
+        """Wait for a database that cannot lose commits. Return False if stopped first.
+
+        No scheduler runs yet, so ``alert`` gets the problems of each attempt.
+        """
+
+        def check() -> None:
+            try:
+                require_durability(engine)
+            except DatabaseUnavailableError as error:
+                alert([error])
+                raise
+            alert([])
+
+        return self._wait(lambda: self._repeat(check))
 
     def check_queues_once(self, settings: Settings) -> None:
         """Refuse unsafe queues, or report that RabbitMQ is unavailable."""

@@ -16,7 +16,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Mapping
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from functools import partial
 from multiprocessing.process import BaseProcess
@@ -24,9 +24,17 @@ from pathlib import Path
 from types import ModuleType
 
 from axis.errors import AxisError
+from axis.operations.alerts.direct import DirectAlerter
+from axis.services.installation.process_failures import describe_exit
 from axis.settings import Settings
 from axis.tracing import stop_tracing
 from axis.workers.process import can_fork
+from axis.workers.serve.reporting import (
+    REPORT_INTERVAL_S,
+    alert_about_scheduler,
+    report_exit,
+    report_process,
+)
 from axis.workers.serve.startup import log_startup_error
 
 log = logging.getLogger(__name__)
@@ -40,6 +48,8 @@ MAX_RESTART_DELAY_S = 30.0
 STOP_TIMEOUT_S = 20.0
 #: After running this long, a process is restarted without back-off.
 STABLE_UPTIME_S = 10.0
+#: After running this long, the scheduler has sent its own alerts again.
+_RECOVERY_UPTIME_S = 30.0
 #: The exit code of a process that has logged why it cannot work.
 STARTUP_ERROR_EXIT_CODE = 3
 #: Python's default, which the command line raises for its imports.
@@ -54,6 +64,7 @@ class _SupervisedProcess:
     started: float
     pause_s: float = 0.1
     due: float | None = None  #: time of the next start; None while it runs
+    exit_code: int | None = None  #: of the last exit, until the process has recovered
 
 
 class ProcessSupervisor:
@@ -66,6 +77,7 @@ class ProcessSupervisor:
         *,
         before: Callable[[Settings, str], None] | None = None,
         on_demand: Callable[[Settings], ProcessTargets] | None = None,
+        is_reporting: bool = False,
     ) -> None:
         """Store the processes to run, without starting them.
 
@@ -75,7 +87,9 @@ class ProcessSupervisor:
             before: runs first in each process, such as
                 :func:`axis.workers.serve.startup.initialize_process`; importable.
             on_demand: called periodically; returns further processes that are needed now.
+            is_reporting: whether failures are stored, and the scheduler's raise an alert.
         """
+        self._is_reporting = is_reporting
         self._settings = settings
         self._before = before
         self._targets = targets
@@ -112,6 +126,13 @@ class ProcessSupervisor:
             while not stop.wait(ON_DEMAND_CHECK_INTERVAL_S):
                 wanted.update(on_demand(self._settings))
 
+        def alert() -> None:
+            alerter = DirectAlerter(self._settings)
+            while not stop.wait(REPORT_INTERVAL_S) and (child := self._children.get("clock")):
+                alert_about_scheduler(self._settings, alerter, child.exit_code)
+
+        if self._is_reporting:
+            threading.Thread(target=alert, name="scheduler monitor", daemon=True).start()
         # In a thread, because an unavailable database would block the restarts.
         threading.Thread(target=look, name="on-demand process monitor", daemon=True).start()
         while not stop.wait(WATCH_INTERVAL_S):
@@ -133,6 +154,11 @@ class ProcessSupervisor:
                     "a process exited unexpectedly",
                     extra={"worker": name, "exit": child.process.exitcode, "pause": child.pause_s},
                 )
+                child.exit_code = code = child.process.exitcode or 0
+                if code < 0 and self._is_reporting:  # otherwise it has stored its own reason
+                    report_exit(self._settings, name, describe_exit(code), wait_s=0)
+            elif child.due is None and now - child.started > _RECOVERY_UPTIME_S:
+                child.exit_code = None
             elif child.due is not None and now >= child.due:
                 child.process, child.started = self._spawn(name, child.target), now
                 child.due = None
@@ -166,7 +192,9 @@ class ProcessSupervisor:
     def _spawn(
         self, name: str, target: Callable[[Settings], None], fork: bool = False
     ) -> BaseProcess:
-        run = partial(_run_child_process, target, self._settings, name, self._before)
+        run = partial(
+            _run_child_process, target, self._settings, name, self._before, self._is_reporting
+        )
         process: BaseProcess
         if fork:
             process = multiprocessing.get_context("fork").Process(
@@ -216,6 +244,7 @@ def _run_child_process(
     settings: Settings,
     name: str,
     before: Callable[[Settings, str], None] | None,
+    is_reporting: bool = False,
 ) -> None:
     """Run a supervised process that shuts down if its supervisor dies.
 
@@ -232,9 +261,10 @@ def _run_child_process(
     # The supervisor gets the signal too, and stops this process.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
-        if before is not None:
-            before(settings, name)
-        target(settings)
+        with report_process(settings, name) if is_reporting else nullcontext():
+            if before is not None:
+                before(settings, name)
+            target(settings)
     except AxisError as error:
         log_startup_error(name, error.refusal)
         sys.exit(STARTUP_ERROR_EXIT_CODE)

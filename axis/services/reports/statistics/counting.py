@@ -40,6 +40,8 @@ def truncate_to_hour(at: datetime) -> datetime:
 
 def is_recount_due(hour: datetime, counted_at: datetime, now: datetime) -> bool:
     """Return whether the statistics for an hour are due to be recomputed."""
+    if hour <= now < counted_at - MIN_RECOUNT_INTERVAL:  # the clock was ahead
+        return True
     age = counted_at - (hour + HOUR)
     if age >= MAX_RECOUNT_AGE:
         return False
@@ -84,7 +86,7 @@ class HourlyAggregator:
     def _count_next(self, current_hour: datetime, now: datetime) -> bool:
         """Aggregate the next hour that has no statistics yet, skipping hours without packages."""
         with transaction(self._engine) as connection:
-            last = find_last_counted_hour(connection)
+            last = find_last_counted_hour(connection, current_hour)
             if last is not None and last >= current_hour:
                 return False
             first = find_first_verdict_since(connection, since=last + HOUR if last else None)

@@ -75,7 +75,7 @@ def install(p: Province) -> tuple[str, ...]:
     more = SETTINGS.format(crls=p.crl_site.url, smtp_port=p.inbox.port, smtp_user=USER.decode())
     settings.write_text(settings.read_text().replace("[notary]\n", notary) + more)
     p.run("systemctl restart axis")
-    p.run("axis alert silence clock.gap --for 400d --why 'the test skips time'")
+    p.run("axis alert silence 'clock.*' --for 400d --why 'the test skips time'")
     # PostgreSQL would take each skip for a timeout of the backup's connection, and close it.
     no_timeout = "alter system set wal_sender_timeout = 0"
     p.run(f"sudo -iu postgres psql -c '{no_timeout}' -c 'select pg_reload_conf()'")

@@ -1,0 +1,60 @@
+"""Invalid settings stop a start, and unavailable servers do not."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner, Result
+
+import cli
+from axis.errors import AxisError
+from tests.support.ports import REFUSING
+
+
+def run(home: Path, text: str, command: str) -> Result:
+    (config := home / "axis.toml").write_text(f'home = "{home}"\n{text}')
+    variables = {"SYSTEMD_EXEC_PID": str(os.getpid())}
+    return CliRunner().invoke(cli.axis, ["--config", str(config), *command.split()], env=variables)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "gateway.prot = 1",
+        'gateway.rate = "fast"',
+        'gateway.proxies = ["nginx"]',
+        'gateway.tls_certificate = "missing.pem"',
+        'console.signin_rate = "slow"',
+        'logs.level = "loud"',
+        'policy.rules = ["permit all"]',
+        'notary.witnesses = ["nobody"]',
+        'bodies.url = "bucket"',
+        'amqp.url = "amqp://127.0.0.1:port/"',
+        'database.url = "postgresql://127.0.0.1:port/axis"',
+    ],
+)
+def test_check_refuses_invalid_settings(tmp_path: Path, text: str) -> None:
+    assert isinstance(run(tmp_path, text, "init --check").exception, AxisError)
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["relay", "gateway", "notary", "clock", "hub", "courier", "portal", "metrics", "peer run"],
+)
+def test_unit_exits_with_the_status_that_is_not_retried(tmp_path: Path, command: str) -> None:
+    done = run(tmp_path, "gateway.prot = 1", command)
+    assert done.exit_code == 78
+    assert "settings.invalid" in done.stderr
+
+
+def test_absent_servers_and_invalid_recipients_pass(tmp_path: Path) -> None:
+    text = f"""
+        database.url = "postgresql://axis@127.0.0.1:{REFUSING}/axis"
+        amqp.url = "amqp://127.0.0.1:{REFUSING}/"
+        gateway.limits_store = "redis://127.0.0.1:{REFUSING}"
+        alerts.webhooks = ["http://127.0.0.1:{REFUSING}/"]
+        alerts.mail_to = ["nobody"]
+    """
+    assert run(tmp_path, text, "init --check").exit_code == 0
