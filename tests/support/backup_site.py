@@ -110,8 +110,7 @@ class Site:
 
     def diagnose(self, *, after: timedelta = timedelta(0)) -> list[str]:
         """Return the problems, apart from remarks. An overdue step is named by its command."""
-        checks = ["replication", "backup"]
-        outcomes = run_checks(self.settings, checks, now=lambda: datetime.now(UTC) + after)
+        outcomes = run_checks(self.settings, ["backup"], now=lambda: datetime.now(UTC) + after)
         found = [e for o in outcomes for e in o.troubles if get_problem_status(e) != "remark"]
         return [e.facts["command"] if e.code == "doctor.backup-overdue" else e.code for e in found]
 

@@ -99,6 +99,7 @@ _TASK_CODE: Final = "doctor.task-failing"
 #: The codes that replace each other, with the same subject, while a problem gets worse.
 STAGES: Final = (
     ("doctor.disk", "doctor.disk-full"),
+    ("doctor.backup-disk", "doctor.backup-unreachable"),
     ("doctor.list-stale", "doctor.list-ended", "doctor.list-absent"),
     ("doctor.certificate-ends", "doctor.certificate-urgent"),
     (

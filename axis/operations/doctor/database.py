@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import os
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from msgspec import UNSET
 
@@ -119,11 +119,15 @@ def check_durability(context: CheckContext, findings: CheckFindings) -> None:
         )
 
 
-def check_replication(context: CheckContext, findings: CheckFindings) -> None:
-    """Check commits and replication slots, without accessing the backup folder."""
+def check_backup(context: CheckContext, findings: CheckFindings) -> None:
+    """Check commits and replication slots first, and then the backup folder, which may hang."""
+    if context.engine.name == "postgresql":
+        _check_replication(context, findings)
+    _check_backup_folder(context, findings)
+
+
+def _check_replication(context: CheckContext, findings: CheckFindings) -> None:
     settings, limits = context.settings, context.settings.backup
-    if context.engine.name != "postgresql":
-        return
     with transaction(context.engine) as connection:
         if are_commits_blocked(connection):
             findings.add(AxisError("doctor.commits-blocked"))
@@ -146,7 +150,7 @@ def check_replication(context: CheckContext, findings: CheckFindings) -> None:
 
 def _is_stalled(slot: BackupSlotState, context: CheckContext, findings: CheckFindings) -> bool:
     """Note the WAL's position, and keep it in the scheduler's results until the backup has it."""
-    previous, now = find_check_result(context.engine, "replication"), int(context.now().timestamp())
+    previous, now = find_check_result(context.engine, "backup"), int(context.now().timestamp())
     facts = previous.facts if previous else {}
     position, since = (int(facts.get(name) or 0) for name in ("wal_position", "wal_time"))
     if not slot.received < position <= slot.written or since > now:
@@ -155,7 +159,7 @@ def _is_stalled(slot: BackupSlotState, context: CheckContext, findings: CheckFin
     return now - since > _MAX_STREAM_DELAY_S
 
 
-def check_backup(context: CheckContext, findings: CheckFindings) -> None:
+def _check_backup_folder(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the backup folder works, and that the backup is recent and verified."""
     settings, limits = context.settings, context.settings.backup
     findings.note(path=limits.path or "none")
@@ -164,10 +168,14 @@ def check_backup(context: CheckContext, findings: CheckFindings) -> None:
         if settings.gateway.url.startswith("https:") and not settings.is_drill:
             findings.add(AxisError("doctor.backup-unconfigured"))
         return
-    share = inspect_share(settings, min(settings.doctor.answer_s * 0.75, PROBE_TIMEOUT_S))
+    share = inspect_share(settings, min(settings.doctor.answer_s * 0.6, PROBE_TIMEOUT_S))
     if share.problem or share.free_bytes < _WAL_SEGMENT_BYTES:
         reason = share.problem or os.strerror(errno.ENOSPC)
-        raise AxisError("doctor.backup-unreachable", path=limits.path, reason=reason)
+        facts: dict[str, Any] = {"path": limits.path, "reason": reason}
+        if any(problem.code == "doctor.commits-blocked" for problem in findings.troubles):
+            facts["problem"] = "doctor.backup-blocking"  # the only alert must mention the stop
+        findings.add(AxisError("doctor.backup-unreachable", **facts))
+        return
     if (free := share.free_bytes) < settings.intake.free_bytes:
         findings.add(AxisError("doctor.backup-disk", path=limits.path, free_mb=free // 1_000_000))
     for step, command, limit_s in (

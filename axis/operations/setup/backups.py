@@ -15,7 +15,6 @@ from msgspec import UNSET
 from axis.durable import create_folder, write_durably
 from axis.errors import AxisError
 from axis.operations.backup.folder import (
-    INTERRUPTION_MARKER,
     BackupFolder,
     create_private_folder,
     create_timestamp,
@@ -27,7 +26,6 @@ from axis.operations.setup.machine import (
     PACKAGED_UNITS,
     PROGRAM,
     is_successful,
-    read_settings,
     run_program,
     start_unit,
 )
@@ -98,9 +96,7 @@ def schedule_backups() -> None:
 
     The axis must be running, because its notary completes the ledger's files after a restore.
     """
-    is_interrupted = read_settings().path(INTERRUPTION_MARKER).exists()
-    # Needless repeats would displace old backups.
-    if is_interrupted or not is_successful(PROGRAM, "doctor", "--only=backup"):
+    if not is_successful(PROGRAM, "doctor", "--only=backup"):  # repeats would displace old backups
         for job in _JOBS[1:]:
             start_unit(job)
     run_program("systemctl", "enable", "--now", *(f"{job}.timer" for job in _JOBS))

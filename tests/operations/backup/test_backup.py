@@ -297,7 +297,7 @@ def test_a_lost_slot_gets_a_new_backup_that_can_be_restored(own_postgresql: Priv
 
     def list_codes(**changes: bool) -> list[str]:
         settings = replace(site.settings, backup=replace(site.settings.backup, **changes))
-        return [each.code for each in run_checks(settings, ["replication"])[0].troubles]
+        return [each.code for each in run_checks(settings, ["backup"])[0].troubles]
 
     def has_lost_slot() -> bool:
         status = "select wal_status from pg_replication_slots"
@@ -339,7 +339,7 @@ def test_a_lost_slot_gets_a_new_backup_that_can_be_restored(own_postgresql: Priv
             site.work()
             with site.connect() as engine:
                 monitor = HealthMonitor(engine, site.settings, clock=lambda: datetime.now(UTC))
-                monitor.record_alarms(run_checks(site.settings, ["replication"]))
+                monitor.record_alarms(run_checks(site.settings, ["backup"]))
             assert site.diagnose(after=timedelta(minutes=1)) == behind
             receiver.send_signal(signal.SIGCONT)
             wait_for_receiver()
@@ -403,6 +403,10 @@ def test_blocked_commits_are_reported_and_do_not_block_alerts(
         require_standby("absent")
         try:
             wait_for(is_blocked)
+            site.backup.rmdir()
+            blocked, share = run_checks(site.settings, ["backup"])[0].troubles
+            assert blocked.code == "doctor.commits-blocked"
+            assert share.facts["problem"] == "doctor.backup-blocking"
             with use_local_commits(engine) as local:
                 execute(local, "create table alerts_can_write ()")
         finally:

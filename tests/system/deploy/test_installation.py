@@ -142,7 +142,7 @@ def test_an_installation_of_the_first_release_is_adopted_with_documents_under_wa
         answers = "--backup /srv/backup --admins hoa,nam || [ $? = 1 ]"  # vpcp fetches nothing
         check_console_login(guest, follow(guest, "upgrade.md", "Upgrade from", answers=answers))
         assert list_administrators(guest) == {"hoa", "nam"}
-        assert "doctor.backup-synchronous" in guest.follow("axis doctor --only replication\n")
+        assert "doctor.backup-synchronous" in guest.follow("axis doctor --only backup\n")
         (aside,) = (guest.root / "srv/backup").glob("before-*")
         assert (aside / "main/PG_VERSION").exists()
         assert old_wal <= {path.name[:24] for path in (aside / "wal").iterdir()}
