@@ -42,7 +42,8 @@ _INTAKE_STOPPED: Final = frozenset(
 _LEDGER_STOPPED: Final = _INTAKE_STOPPED | {"doctor.witness-late", "notary.cosigners-overdue"}
 #: What only seems to be late or expired while the clock is wrong.
 _CLOCK_WRONG: Final = frozenset(
-    {"clock.gap", "doctor.clock-differs", "doctor.notary-behind", "doctor.witness-late"}
+    {"clock.disagrees"}
+    | {"clock.gap", "doctor.clock-differs", "doctor.notary-behind", "doctor.witness-late"}
     | {"doctor.backup-overdue", "doctor.system-quiet", "doctor.system-not-fetching"}
     | {"doctor.system-unreached", "doctor.systems-disconnected", "doctor.most-disconnected"}
     | {"doctor.certificate-ends", "doctor.certificate-urgent", "doctor.token-ends"}

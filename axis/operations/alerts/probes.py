@@ -6,12 +6,14 @@ its work wrongly is reported by the process that uses it.
 
 from __future__ import annotations
 
+import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
+from email.utils import mktime_tz, parsedate_tz
 from functools import partial
 from typing import Final
 
@@ -32,6 +34,9 @@ from axis.trust.tls import create_client_context
 
 _KINDS: Final = "mail", "webhook", "witness", "tsa", "revocation", "portal", "openid", "proxy"
 UNREACHABLE_CODES: Final = {kind: f"doctor.{kind}-unreachable" for kind in _KINDS}
+_CLOCK_CODE: Final = "clock.disagrees"
+PROBE_CODES: Final = frozenset({*UNREACHABLE_CODES.values(), _CLOCK_CODE})
+_MAX_SKEW_S: Final = 180
 _TIMEOUT_S: Final = 15.0
 _MAX_THREADS: Final = 32
 #: Any other status is a sign of life, because most of these servers expect another method.
@@ -52,16 +57,24 @@ class SupportingServer:
 def probe_supporting_servers(engine: sa.Engine, settings: Settings, now: datetime) -> bool:
     """Raise an alarm for each server that does not answer, and return whether any has come back."""
     if settings.is_drill:  # it uses none of them
-        return replace_alarms(engine, UNREACHABLE_CODES.values(), [], now=now)
+        return replace_alarms(engine, PROBE_CODES, [], now=now)
     settings = load_mail_settings(engine, settings)
     servers = list({(s.kind, s.name): s for s in _iter_servers(settings)}.values())
+    skews: dict[str, float] = {}
     with ThreadPoolExecutor(_MAX_THREADS) as pool:
-        failures = dict(zip(servers, pool.map(partial(_probe, settings), servers), strict=True))
+        results = pool.map(partial(_probe, settings, skews), servers)
+    failures = dict(zip(servers, results, strict=True))
     for peer in list_peers(engine):
         proxy = settings.peer.proxy or settings.proxy.select(peer.url)
         link = SupportingServer("link", peer.system_id, peer.url, proxy)
         failures[link] = peer.failure if peer.failed_at else None
     problems = [(each, get_problem_subject(each)) for each in _iter_problems(settings, failures)]
+    # Nothing on a machine can tell that all of it has started with the same wrong time.
+    if skews and abs(skew := min(skews.values(), key=abs)) > _MAX_SKEW_S:
+        error = AxisError(
+            _CLOCK_CODE, names=", ".join(sorted(skews)), minutes=round(abs(skew) / 60)
+        )
+        problems.append((error, "axis"))
     return replace_alarms(engine, UNREACHABLE_CODES.values(), problems, now=now)
 
 
@@ -93,15 +106,15 @@ def _iter_servers(settings: Settings) -> Iterator[SupportingServer]:
         yield build("openid", settings.console.openid_issuer)
 
 
-def _probe(settings: Settings, server: SupportingServer) -> str | None:
-    """Return the reason why a server does not answer, or None."""
+def _probe(settings: Settings, skews: dict[str, float], server: SupportingServer) -> str | None:
+    """Return the reason why a server does not answer, or None. ``skews`` gets its clock's lead."""
     try:
         if server.kind == "mail":  # it does not sign in, because a wrong password locks accounts
             with AlertSender(settings).connect_to_mail_server():
                 return None
         ca = settings.path(server.ca) if server.ca else None
         is_webhook = server.kind == "webhook"
-        status = send_request(
+        response = send_request(
             server.url,
             method="HEAD",
             proxy=server.proxy,
@@ -109,7 +122,11 @@ def _probe(settings: Settings, server: SupportingServer) -> str | None:
             timeout_s=_TIMEOUT_S,
             tls=create_client_context(ca, with_system=True) if ca else None,
             check_address=build_address_check(server.url, settings) if is_webhook else None,
-        ).status
+        )
+        status, date = response.status, parsedate_tz(response.headers.get("Date", ""))
+        if date and "Age" not in response.headers:  # a cache repeats an earlier date
+            with suppress(ValueError, OverflowError):
+                skews[server.name] = mktime_tz(date) - time.time()
         if status in _OUTAGE_STATUSES and server.kind not in ("webhook", "proxy"):
             raise RequestFailedError(f"the server returned HTTP status {status}")
     except AxisError as error:
@@ -148,4 +165,4 @@ def _find_proxy_failure(settings: Settings, url: str, failures: list[str | None]
     # A proxy also answers with an error, or not at all, for a single server that is down.
     if len(failures) > 1 and all(url in (failure or "") for failure in failures):
         return failures[0]
-    return _probe(settings, SupportingServer("proxy", url, url))
+    return _probe(settings, {}, SupportingServer("proxy", url, url))

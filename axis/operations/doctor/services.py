@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from axis.errors import AxisError
-from axis.operations.alerts.probes import UNREACHABLE_CODES
+from axis.operations.alerts.probes import PROBE_CODES
 from axis.operations.alerts.recipients import list_latest_notifications, load_mail_settings
 from axis.operations.alerts.targets import get_server_name, iter_setting_problems
 from axis.operations.doctor.values import CheckContext, CheckFindings
@@ -17,7 +17,7 @@ from axis.store.ledger import find_latest_log
 
 def check_supporting_services(context: CheckContext, findings: CheckFindings) -> None:
     """Report the servers and the tasks that the scheduler has found to be failing."""
-    codes = {*UNREACHABLE_CODES.values(), "alert.heartbeat-failed", "doctor.task-failing"}
+    codes = {*PROBE_CODES, "alert.heartbeat-failed", "doctor.task-failing"}
     with transaction(context.engine) as connection:
         for alarm in select_alarms(connection):
             if alarm.code in codes:

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from email.utils import formatdate
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -548,3 +549,13 @@ def test_a_proxy_is_blamed_only_for_its_own_failure(installation, site):
         assert probe(proxy.url) == probe("none") == {"doctor.openid-unreachable"}
         proxy.needs_password = True
         assert probe(proxy.url) == {"doctor.proxy-unreachable"}
+
+
+@on_sqlite
+@pytest.mark.parametrize(("hours", "codes"), [(0, set()), (-7, {("clock.disagrees", "axis")})])
+def test_the_clock_is_compared_with_the_supporting_servers(installation, site, hours, codes):
+    date = formatdate(installation.now.timestamp() + hours * 3600, usegmt=True)
+    site.server.RequestHandlerClass.date_time_string = lambda _: date
+    settings = Settings(notary=NotarySettings(tsa_url=site.url))
+    probe_supporting_servers(installation.engine, settings, installation.now)
+    assert diagnose(installation, "services") == codes
