@@ -81,12 +81,24 @@ def test_the_package_has_no_bytecode_and_no_path_of_the_build(package: Path, roo
         assert [path for path in files if place.encode() in path.read_bytes()] == []
 
 
-def test_every_extension_module_exists_for_both_python_versions(root: Path):
-    old, new = (
+def test_every_extension_module_exists_for_all_python_versions(root: Path):
+    old, middle, new = (
         {str(path).replace(tag, "") for path in root.rglob(f"*.{tag}-*.so")}
-        for tag in ("cpython-311", "cpython-313")
+        for tag in ("cpython-311", "cpython-312", "cpython-313")
     )
-    assert old == new != set()
+    assert old == middle == new != set()
+
+
+@pytest.mark.parametrize(("python", "code"), [("3.10.6", 1), ("3.12.3", 0), ("3.14.0", 1)])
+def test_dpkg_accepts_only_bundled_python_versions(package: Path, tmp_path: Path, python, code):
+    needs = run("dpkg-deb", "--field", package, "Depends").strip()
+    versions = {need.split()[0]: "1" for need in needs.split(",")}
+    versions |= {"python3": python, "libc6": "2.39"}  # the C library of Ubuntu 24.04
+    entry = "Package: {}\nStatus: install ok installed\nArchitecture: all\nMulti-Arch: foreign\n"
+    entries = (f"{entry.format(name)}Version: {version}\n" for name, version in versions.items())
+    (tmp_path / "status").write_text("\n".join(entries))
+    words = ["dpkg-checkbuilddeps", f"--admindir={tmp_path}", "-d", needs, "/dev/null"]
+    assert subprocess.run(words, check=False).returncode == code
 
 
 def test_completion_bypasses_sudo(root: Path):

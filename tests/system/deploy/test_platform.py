@@ -71,6 +71,10 @@ def download_upgrade(guest: Guest) -> None:
         subprocess.run(["apt-get", "-qq", *words], env=env, check=True)
 
 
+def rename_machine(guest: Guest) -> None:
+    guest.follow("hostname moi\necho moi > /etc/hostname\nsed -i 's/ truc / moi /' /etc/hosts\n")
+
+
 def add_amqp_system(guest: Guest) -> None:
     guest.follow("axis system add so-y-te --receives-by amqp\n")
     guest.follow(f"{SETUP}axis system provision so-y-te --yes\n")
@@ -122,7 +126,7 @@ def check_debian_upgrade(guest: Guest) -> None:
 
 
 def check_new_host_name(guest: Guest) -> None:
-    guest.follow("hostname moi\necho moi > /etc/hostname\nsed -i 's/ truc / moi /' /etc/hosts\n")
+    rename_machine(guest)
     guest.follow("systemctl restart rabbitmq-server\n")
     assert guest.follow("rabbitmqctl eval 'node().'\n").strip() == "rabbit@truc"
     check_health(guest, ["axis"])
@@ -176,6 +180,7 @@ def test_the_last_release_moves_to_debian_13_with_documents_under_way(packages):
     with boot_guest(packages=packages) as guest:
         install(guest, "/mnt/packages/old")
         follow(guest, packages / "old/docs/operate/onboard.md")
+        rename_machine(guest)  # RabbitMQ still runs under its former name
         check_package_upgrade(guest)
         check_debian_upgrade(guest)
 
