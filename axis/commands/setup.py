@@ -188,6 +188,7 @@ def _start(settings: Settings, *, may_rebuild: bool) -> None:
     print_message("setting up PostgreSQL, RabbitMQ and nginx")
     servers.keep_packages()
     servers.create_database(settings)
+    servers.record_database_folders(settings)
     backups.release_commits(settings)
     if servers.is_local_broker(settings.amqp.url):
         _set_up_broker(settings, may_rebuild=may_rebuild)
@@ -198,6 +199,9 @@ def _start(settings: Settings, *, may_rebuild: bool) -> None:
     machine.run_program(machine.PROGRAM, "init", "--wait=60")
     if machine.is_stopped(settings):
         raise AxisError("setup.stopped")
+    if not (settings.backup.synchronous or backups.recommend_mode(settings)):
+        # Commits do not wait for the backup, so its failure must not delay the deliveries.
+        rabbitmq.refill_queues(settings, _print_lost_accounts)
     if not settings.is_drill:
         backups.start_backups(settings)
     rabbitmq.refill_queues(settings, _print_lost_accounts)
@@ -304,7 +308,7 @@ def _warn_of_local_backup(folder: Path) -> None:
 
 
 def _upgrade(*, has_backup: bool) -> None:
-    from axis.operations.setup import backups, machine, upgrade
+    from axis.operations.setup import backups, machine, servers, upgrade
 
     units, is_set_up = upgrade.list_process_units(), machine.CONFIG.exists()
     if not machine.is_current_release():
@@ -324,6 +328,7 @@ def _upgrade(*, has_backup: bool) -> None:
         _print_problems(upgrade.restrict_broker())
     upgrade.start_units(units)
     if is_set_up and machine.has_systemd():
+        servers.record_database_folders(machine.read_settings())
         _print_problems(backups.upgrade_backups(machine.read_settings()))
     is_running = is_set_up and bool({"axis.service", "axis@relay.service"} & set(units))
     if is_running := is_running and not machine.is_stopped(machine.read_settings()):

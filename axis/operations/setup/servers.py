@@ -17,6 +17,7 @@ from psycopg import sql
 
 from axis.broker.connection import open_connection
 from axis.broker.errors import BusUnavailableError
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.setup.answers import refuse_existing_backup
 from axis.operations.setup.machine import (
@@ -27,6 +28,7 @@ from axis.operations.setup.machine import (
 )
 from axis.settings import Settings
 
+_DATABASE_FOLDERS: Final = Path("/etc/axis/database-folders")
 _STREAM_TIMEOUT_S: Final = 60
 LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 
@@ -93,6 +95,13 @@ def create_database(settings: Settings) -> None:
     cluster.query(
         sql.SQL(statements).format(name=name, user=user, password=url.password).as_string()
     )
+
+
+def record_database_folders(settings: Settings) -> None:
+    """List PostgreSQL's folders for ``axis doctor``, whose account cannot follow ``pg_wal``."""
+    cluster = find_cluster(settings.database_url)
+    text = f"{cluster.data}\n{Path(cluster.data, 'pg_wal').resolve()}\n" if cluster else ""
+    write_durably(_DATABASE_FOLDERS, text.encode(), mode=0o644)
 
 
 def check_broker(amqp_url: str) -> None:
