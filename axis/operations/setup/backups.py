@@ -15,7 +15,9 @@ from msgspec import UNSET
 from axis.durable import create_folder, write_durably
 from axis.errors import AxisError
 from axis.operations.backup.folder import (
+    ROOT_ACCOUNT,
     BackupFolder,
+    act_as,
     create_private_folder,
     create_timestamp,
 )
@@ -148,6 +150,7 @@ def _bound_slot(cluster: LocalCluster) -> None:
         )
 
 
+@act_as(ROOT_ACCOUNT)  # the caller may be acting as the database's account
 def _query(statement: str) -> str:
     """Run a statement over the connection that ``axis-wal`` uses."""
     return run_program(
