@@ -73,8 +73,6 @@ def _check_backup(engine: sa.Engine, settings: Settings) -> ChecklistStep:
     """Use the scheduler's result, because a backup server that hangs must not block a page."""
     if not settings.backup.path:
         return ChecklistStep("backup", "missing")
-    if (streaming := find_check_result(engine, "replication")) and streaming.troubles:
-        return ChecklistStep("backup", "failing", streaming.at)
     result = find_check_result(engine, "backup")
     if result is None or result.verdict == "unknown" or result.facts.get("path") == "none":
         return ChecklistStep("backup", "unknown")
