@@ -50,6 +50,7 @@ TAKEN_BACK = {
     "system dossiers grant": "system dossiers revoke",
     "system dossiers revoke": "system dossiers grant",
     "policy signing": "policy signing",
+    "cert trust": "the files that it lists are deleted",
     "cert register": "cert revoke",
     "system webhook set": "system webhook remove",
     "system webhook replay": "a system knows twice told notices by their ids",
