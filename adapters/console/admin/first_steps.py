@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 from functools import lru_cache, partial
-from typing import Final
+from typing import Any, Final
 
 from adapters.console.admin import links
 from adapters.console.admin.forms import (
@@ -32,7 +32,6 @@ from axis.services.accounts.admin_actions import list_admin_actions
 from axis.services.installation.records import name_secret_file, replace_secret_file, save_record
 from axis.services.peers.trial_document import find_test_system, send_test_document
 from axis.settings import Settings
-from axis.store.alarms import AlertMessage
 
 SECTION: Final = BilingualText(vi="Cài đặt và cảnh báo", en="Installation and alerts")
 #: The console has few threads, so a page does not wait for a server that hangs.
@@ -107,7 +106,7 @@ def _prepare_alerts(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
 
 @lru_cache(maxsize=1)
-def _get_test_call(_: Settings) -> BackgroundCall[list[tuple[AlertMessage, AxisError | None]]]:
+def _get_test_call(_: Settings) -> BackgroundCall[list[tuple[Any, AxisError | None]]]:
     """Return the call that all tests of the same settings share."""
     return BackgroundCall("test alerts")
 

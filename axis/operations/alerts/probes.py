@@ -32,8 +32,16 @@ from axis.services.systems.webhooks.transport import build_address_check, valida
 from axis.settings import Settings
 from axis.trust.tls import create_client_context
 
-_KINDS: Final = "mail", "webhook", "witness", "tsa", "revocation", "portal", "openid", "proxy"
-UNREACHABLE_CODES: Final = {kind: f"doctor.{kind}-unreachable" for kind in _KINDS}
+UNREACHABLE_CODES: Final = {
+    "mail": "doctor.mail-unreachable",
+    "webhook": "doctor.webhook-unreachable",
+    "witness": "doctor.witness-unreachable",
+    "tsa": "doctor.tsa-unreachable",
+    "revocation": "doctor.revocation-unreachable",
+    "portal": "doctor.portal-unreachable",
+    "openid": "doctor.openid-unreachable",
+    "proxy": "doctor.proxy-unreachable",
+}
 _CLOCK_CODE: Final = "clock.disagrees"
 PROBE_CODES: Final = frozenset({*UNREACHABLE_CODES.values(), _CLOCK_CODE})
 _MAX_SKEW_S: Final = 180

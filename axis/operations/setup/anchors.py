@@ -62,7 +62,7 @@ def install_pending() -> None:
         return
     links = map(parse_path_certificate, parse_certificates(_PENDING.read_bytes(), source="setup"))
     options = [f"--fingerprint={link.fingerprint.hex()}" for link in links]
-    words = (machine.WRAPPER, "cert", "trust", _PENDING, *options, "--why=axis setup")
+    words = (str(machine.WRAPPER), "cert", "trust", str(_PENDING), *options, "--why=axis setup")
     try:
         machine.run_program(*words, env={"SUDO_UID": os.environ.get("SUDO_UID", "0")})
     except AxisError as error:

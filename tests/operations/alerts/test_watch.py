@@ -11,6 +11,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from email.utils import formatdate
+from functools import partial
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -36,6 +37,7 @@ from axis.operations.doctor.runner import run_checks
 from axis.operations.doctor.values import get_problem_subject
 from axis.sections import AlertSettings, ProxySettings
 from axis.services.installation.records import save_record
+from axis.services.ledger.witness_monitor import run_witness_round
 from axis.services.systems.webhooks.keys import read_webhook_key
 from axis.services.systems.webhooks.notice import compute_webhook_key_id
 from axis.settings import (
@@ -54,6 +56,8 @@ from axis.store.alarms import (
 )
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
+from axis.workers.notary.process import sequence_pending_entries
+from axis.workers.scheduler.maintenance import MaintenanceJob
 from axis.workers.scheduler.periodic import run_periodically
 from axis.workers.scheduler.process import SchedulerProcess
 from axis.workers.serve.prepare import prepare_installation
@@ -65,6 +69,7 @@ from tests.support.outgoing_proxy import run_proxy
 from tests.support.portal import wait_until
 from tests.support.ports import REFUSING, free_port
 from tests.support.webhook_endpoint import Endpoint, endpoint_at
+from tests.support.witness import SIGNER
 
 __all__ = ["site"]
 
@@ -559,3 +564,29 @@ def test_the_clock_is_compared_with_the_supporting_servers(installation, site, h
     settings = Settings(notary=NotarySettings(tsa_url=site.url))
     probe_supporting_servers(installation.engine, settings, installation.now)
     assert diagnose(installation, "services") == codes
+
+
+@on_sqlite
+async def test_each_absent_server_has_one_alert_which_replaces_those_of_its_users(installation):
+    url, engine = f"https://127.0.0.1:{REFUSING}", installation.engine
+    configure(installation, webhooks=(url, installation.endpoint.url))
+    installation.settings = settings = replace(
+        installation.settings,
+        notary=NotarySettings(tsa_url=url, witnesses=(f"{url} {SIGNER.verifier}",)),
+        trust=replace(installation.settings.trust, crl_urls=(f"{url}/a.crl", f"{url}/b.crl")),
+        portal=replace(installation.settings.portal, forward_url=url),
+    )
+    assert installation.call("system", "add", "eoffice").exit_code == 0
+    sequence_pending_entries(engine, settings)
+    run_witness_round(engine, settings, lambda: installation.now)
+    assert diagnose(installation, "timestamps") == {("doctor.timestamps-failing", url[8:])}
+    MaintenanceJob(engine=engine, settings=settings, clock=lambda: installation.now).run_round()
+    probe_supporting_servers(engine, settings, installation.now)
+    look = partial(run_checks, only=["timestamps", "alerts"])
+    for _ in range(4):
+        await HealthMonitor(engine, settings, clock=lambda: installation.now, look=look).run_once()
+        installation.now += timedelta(minutes=3)
+    assert sorted(a["code"] for n in installation.endpoint.notices for a in n["alarms"]) == [
+        *("doctor.mail-unreachable", "doctor.portal-unreachable", "doctor.revocation-unreachable"),
+        *("doctor.tsa-unreachable", "doctor.webhook-unreachable", "doctor.witness-unreachable"),
+    ]
