@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING
 from uuid import UUID
 
 import click
@@ -21,9 +20,6 @@ from axis.commands.support.output import (
 )
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
-
-if TYPE_CHECKING:
-    from axis.ledger.gap import GapStatement
 
 
 def _require_reason(context: click.Context, _option: click.Parameter, why: str) -> str:
@@ -91,21 +87,10 @@ def status(context: click.Context, with_closed: bool, as_json: bool) -> None:
     print_message("nothing is known to be missing")
 
 
-def _plan_gap(session: CommandSession, since: str | None) -> GapStatement:
-    from axis.commands.office.directory import parse_time_option
-    from axis.services.recovery.stop import plan_gap
-
-    start = parse_time_option(since) if since else None
-    if start and start > datetime.now(UTC):
-        raise click.UsageError(translate("--from must not be in the future"))
-    return plan_gap(session.engine, session.settings, since=start, now=datetime.now(UTC))
-
-
 def _describe_gap(context: click.Context) -> dict[str, list[str]]:
     from axis.services.recovery.stop import identify_stop
 
-    _plan_gap(context.obj, context.params["since"])  # nobody is asked to approve a refused command
-    return {"stop": identify_stop(context.obj.engine)}
+    return {"stop": identify_stop(context.obj.engine, context.obj.settings, datetime.now(UTC))}
 
 
 def _describe_dismissal(context: click.Context) -> dict[str, list[str]]:
@@ -135,13 +120,17 @@ def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> N
       axis recovery resume --why "khôi phục bản sao lưu đêm qua"
       axis recovery resume --yes --why "khôi phục bản sao lưu đêm qua"
     """
+    from axis.commands.office.directory import parse_time_option
     from axis.services.accounts.os_account import get_os_account
     from axis.services.ledger.signing import load_current_signer
     from axis.services.recovery.items import RECENT_PACKAGES, record_lost_content
-    from axis.services.recovery.stop import resume_service
+    from axis.services.recovery.stop import plan_gap, resume_service
 
     engine, settings = session.engine, session.settings
-    gap = _plan_gap(session, since)
+    start = parse_time_option(since) if since else None
+    if start and start > datetime.now(UTC):
+        raise click.UsageError(translate("--from must not be in the future"))
+    gap = plan_gap(engine, settings, since=start, now=datetime.now(UTC))
     if yes:
         resume_service(engine, settings, gap, who=get_os_account())
         record_lost_content(engine, settings, intact=RECENT_PACKAGES)

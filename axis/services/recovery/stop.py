@@ -126,10 +126,9 @@ def plan_gap(
     )
 
 
-def identify_stop(engine: sa.Engine) -> list[str]:
+def identify_stop(engine: sa.Engine, settings: Settings, now: datetime) -> list[str]:
     """Return the first evidence of the present stop, if any. Later checkpoints do not change it."""
-    with open_read_connection(engine) as connection:
-        found = sorted((c.found_at, c.source) for c in list_open_contradictions(connection))
+    found = sorted((c.found_at, c.source) for c in collect_contradictions(engine, settings, now))
     return [f"{source}: {at.isoformat()}" for at, source in found[:1]]
 
 
