@@ -20,8 +20,6 @@ from babel.messages.catalog import Catalog
 from babel.messages.mofile import write_mo
 from babel.messages.pofile import read_po, write_po
 
-from axis.commands.backup import backup
-from axis.commands.notary import notary
 from axis.commands.support.confirmation import CONFIRMATION_WARNINGS
 from axis.commands.support.language import GETTEXT_DOMAIN, LOCALE_FOLDER, iter_help_texts
 from axis.commands.support.output import humanize_identifier
@@ -147,9 +145,6 @@ def _texts() -> Iterator[tuple[Key, str]]:
     for words, command in commands():
         for text in iter_help_texts(command):
             yield text, f"axis {words}"
-    for group in (notary, backup):  # the groups that are also commands
-        for text in iter_help_texts(group):
-            yield text, f"axis {group.name}"
     speaking = (
         "axis/commands/*.py",
         "adapters/tools/bench/*.py",
