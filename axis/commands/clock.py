@@ -43,8 +43,11 @@ def clock(session: CommandSession, once: bool) -> None:
 
 
 @click.command
+@click.option(
+    "--yes", is_flag=True, help="Apply the changes. Without this option, they are only shown."
+)
 @click.pass_obj
-def confirm(session: CommandSession) -> None:
+def confirm(session: CommandSession, yes: bool) -> None:
     """Confirm that this machine's date and time are correct.
 
     Signing, expiry and reports then resume. Check the year first, because expiry cannot be undone.
@@ -52,15 +55,20 @@ def confirm(session: CommandSession) -> None:
     \b
     Examples:
       axis clock confirm
-      axis clock confirm --why "đã chỉnh lại đồng hồ"
+      axis clock confirm --yes --why "đã chỉnh lại đồng hồ"
     """
     from datetime import UTC, datetime
 
     from axis.errors import format_vietnam_time
     from axis.services.installation.system_clock import confirm_time
 
-    confirm_time(session.engine, now := datetime.now(UTC))
-    print_message("confirmed the time {at}", at=format_vietnam_time(now.isoformat(), session.lang))
+    now = datetime.now(UTC)
+    at = format_vietnam_time(now.isoformat(), session.lang)
+    if not yes:
+        print_message("the clock shows {at}; add --yes to confirm it", at=at)
+        return
+    confirm_time(session.engine, now)
+    print_message("confirmed the time {at}", at=at)
 
 
 clock.add_command(with_authorization(confirm, "clock confirm", REQUIRED_ROLES["clock confirm"]))

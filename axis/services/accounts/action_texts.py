@@ -92,6 +92,7 @@ console account add | created the console account {name} | tạo tài khoản {n
 console account remove | removed the console account {name} | xóa tài khoản {name}
 console account reset | reset the password and second factor of {name}
     | cấp lại mật khẩu và mã xác thực cho {name}
+clock confirm | confirmed the system time | xác nhận giờ hệ thống
 notary rotate | replaced the ledger's signing key | thay khóa ký sổ cái
 recovery resume | resumed service after a restore | cho trục hoạt động lại sau khôi phục
 recovery dismiss | dismissed a stop that a copy caused | gỡ bỏ việc tạm dừng do bản sao gây ra

@@ -93,9 +93,10 @@ def test_ledger_and_exports_verify_after_a_wrong_year(tmp_path: Path, is_confirm
             observe(engine, world.now)
             scheduler.run_round()
         assert world.deliveries(delivery.package_id)[H41].state == delivery.state
+        assert history.run("clock", "confirm").exit_code == 0  # only a preview
         assert history.run("purge", "--yes", *WHY).exception.code == "clock.ahead"
         if is_confirmed:
-            assert history.run("clock", "confirm").exit_code == 0
+            assert history.run("clock", "confirm", "--yes").exit_code == 0
         history.act()
         history.sign()
         for days in (1, 2, 10):

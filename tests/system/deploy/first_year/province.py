@@ -82,7 +82,7 @@ class Province:
     def skip_to(self, moment: datetime, *problems: str) -> None:
         """Skip to a later day, and catch up until only alerts of these codes or subjects remain."""
         self.clock.skip_to(moment)
-        self.run("axis clock confirm\naxis cert crl trial-ca\naxis cert fetch")
+        self.run("axis clock confirm --yes\naxis cert crl trial-ca\naxis cert fetch")
         self.run("systemctl start axis-backup axis-backup-files axis-backup-verify")
         self.wait_until_empty(lambda: self.list_alerts(*problems))
 
