@@ -132,7 +132,7 @@ want_deploy_programs() {
         /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns iptables \
         promtool:prometheus haproxy ip:iproute2 pgrep:procps lintian makensis:nsis zstd wine \
         /usr/lib/wine/wine64:wine64 x86_64-w64-mingw32-ld:binutils-mingw-w64-x86-64 osslsigncode \
-        7z:p7zip-full cc:build-essential mkfs.ext4:e2fsprogs
+        7z:p7zip-full cc:build-essential mkfs.ext4:e2fsprogs bindfs faketime
 }
 
 # ---------------------------------------------------------------- the system's package manager
