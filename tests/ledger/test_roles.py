@@ -26,6 +26,7 @@ MAY = {
         "select * from ledger_inbox",
         "delete from ledger_inbox",
         "update ledger_head set size = 0",
+        "select * from installation_record",
     },
     "axis_auditor": {"select * from ledger_entry", "select * from ledger_inbox"},
 }
@@ -38,6 +39,7 @@ ALL = [
     "update ledger_head set size = 0",
     "update ledger_entry set leaf = ''",
     "delete from ledger_entry",
+    "select * from installation_record",
     "truncate ledger_entry",
     "update ledger_checkpoint set note = ''",
     "delete from ledger_checkpoint",
