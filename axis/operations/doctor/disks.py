@@ -15,6 +15,8 @@ _NETWORK_FILE_SYSTEMS: Final = frozenset(
     {"nfs", "nfs4", "cifs", "smb3", "9p", "fuse.sshfs", "glusterfs"}
 )
 DEBIAN_CLUSTERS: Final = Path("/etc/postgresql")
+#: ``axis setup`` lists the data folder and the real WAL folder here, which only root can resolve.
+RECORDED_FOLDERS: Final = Path("/etc/axis/database-folders")
 
 
 class FreeSpace(NamedTuple):
@@ -61,6 +63,13 @@ def find_postgresql_folders(server: Mapping[str, str]) -> list[Path]:
             text = (DEBIAN_CLUSTERS / cluster / "postgresql.conf").read_text(errors="replace")
             data = re.findall(r"(?m)^\s*data_directory\s*=\s*'([^']+)'", text)[-1]
     return [Path(data), Path(data, "pg_wal")] if data else []
+
+
+def read_recorded_folders() -> list[Path]:
+    """Return the folders of PostgreSQL that ``axis setup`` has last seen, if any."""
+    with suppress(OSError):
+        return list(map(Path, RECORDED_FOLDERS.read_text(errors="replace").splitlines()))
+    return []
 
 
 def is_hidden_mount(path: Path) -> bool:

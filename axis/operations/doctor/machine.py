@@ -22,6 +22,7 @@ from axis.operations.doctor.disks import (
     get_file_system_type,
     get_free_space,
     is_hidden_mount,
+    read_recorded_folders,
 )
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.installation.system_clock import load_trusted_time
@@ -185,6 +186,8 @@ def _list_database_folders(context: CheckContext, findings: CheckFindings) -> li
         with transaction(context.engine) as connection:
             folders = find_postgresql_folders(select_local_server_settings(connection))
         hidden = [path for path in folders if not os.access(path, os.F_OK)]
+        if (recorded := read_recorded_folders())[:1] == folders[:1]:
+            folders, hidden = recorded, list(filter(is_hidden_mount, recorded))
     if hidden or not folders:
         path = str(hidden[0]) if hidden else "PGDATA"
         findings.add(AxisError("doctor.database-disk-unwatched", path=path))

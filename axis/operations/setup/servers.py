@@ -19,6 +19,7 @@ from axis.broker.connection import open_connection
 from axis.broker.errors import BusUnavailableError
 from axis.durable import write_durably
 from axis.errors import AxisError
+from axis.operations.doctor.disks import RECORDED_FOLDERS
 from axis.operations.setup.answers import refuse_existing_backup
 from axis.operations.setup.machine import (
     build_unit_error,
@@ -28,7 +29,6 @@ from axis.operations.setup.machine import (
 )
 from axis.settings import Settings
 
-_DATABASE_FOLDERS: Final = Path("/etc/axis/database-folders")
 _STREAM_TIMEOUT_S: Final = 60
 LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 
@@ -101,7 +101,7 @@ def record_database_folders(settings: Settings) -> None:
     """List PostgreSQL's folders for ``axis doctor``, whose account cannot follow ``pg_wal``."""
     cluster = find_cluster(settings.database_url)
     text = f"{cluster.data}\n{Path(cluster.data, 'pg_wal').resolve()}\n" if cluster else ""
-    write_durably(_DATABASE_FOLDERS, text.encode(), mode=0o644)
+    write_durably(RECORDED_FOLDERS, text.encode(), mode=0o644)
 
 
 def check_broker(amqp_url: str) -> None:
