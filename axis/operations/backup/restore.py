@@ -162,8 +162,9 @@ def _restore(plan: RestorePlan, report_end: Callable[[datetime], None]) -> bool:
 def _lacks_last_segments(plan: RestorePlan, url: str) -> bool:
     """Return whether the backup shows later work, although its WAL ends without any damage."""
     backup = plan.backup
-    # Even a stream that was interrupted ends with a partial segment.
-    has_end = any(path.suffix for path in list_segments(backup.wal)[-1:])
+    # Even a stream that was interrupted ends with a partial segment. A backup without any stream
+    # is complete with its generation.
+    has_end = all(path.suffix for path in list_segments(backup.wal)[-1:])
     if plan.has_later_wal or has_end or backup.find_wal(plan.generation) != backup.wal:
         return plan.has_later_wal
     with backup.open_files(), use_database(url) as engine, open_read_connection(engine) as link:

@@ -79,7 +79,7 @@ class WalSnapshot:
         length, _, previous = struct.unpack("=IIQ", header.ljust(16, b"\0"))
         page = (written - 1) // _PAGE_BYTES * _PAGE_BYTES
         if start + page < end:
-            return 0 < end - previous < _MAX_RECORD_BYTES and end + length >= start + written
+            return bool(0 < end - previous < _MAX_RECORD_BYTES and end + length >= start + written)
         # A page's header has the remaining length of the record that continues on it.
         (rest,) = struct.unpack_from("=I", tail, page + 16)
         is_same_record = 0 <= start + page - end - (length - rest) <= length // 100 + _HEADER_BYTES

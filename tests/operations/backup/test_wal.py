@@ -132,6 +132,14 @@ def test_a_stream_that_ends_within_a_record_is_complete(site: Site, own_postgres
     assert count_packages(own_postgresql) == 2
 
 
+def test_a_backup_without_a_stream_ends_with_its_generation(site: Site, own_postgresql) -> None:
+    site.work()
+    assert site.run("backup", "files") == "ok"
+    own_postgresql.stop()
+    assert f"{restore(site):%Y%m%dT%H%M%S.%fZ}" == site.list_generations()[-1].name
+    assert count_packages(own_postgresql) == 1
+
+
 def test_a_failover_needs_its_history_file(site: Site, own_postgresql) -> None:
     own_postgresql.stop()
     (own_postgresql.data / "standby.signal").touch()
