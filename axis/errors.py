@@ -63,11 +63,11 @@ class ErrorEntry:
 
     def text(self, lang: Lang) -> str:
         """Return the message template in the given language."""
-        return self.vi if lang == "vi" else self.en
+        return resolve_manual_references(self.vi if lang == "vi" else self.en)
 
     def hint(self, lang: Lang) -> str:
         """Return the template of the suggested next step in the given language."""
-        return self.hint_vi if lang == "vi" else self.hint_en
+        return resolve_manual_references(self.hint_vi if lang == "vi" else self.hint_en)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -212,7 +212,7 @@ class _ErrorCatalogue(Mapping[str, ErrorEntry]):
 
     def __getitem__(self, code: str) -> ErrorEntry:
         if code not in self._entries:
-            row = tomllib.loads(resolve_manual_references(self._tables[code]))
+            row = tomllib.loads(self._tables[code])
             self._entries[code] = ErrorEntry(**{**row, "fault": FaultCategory(row["fault"])})
         return self._entries[code]
 

@@ -50,6 +50,7 @@ _TITLES: Final = {
     "type decline": ("Thôi nhận loại thông điệp", "Unsubscribe from a message type"),
     "hold": ("Bảo lưu hoặc thôi bảo lưu văn bản", "Place or lift a legal hold"),
     "purge": ("Xóa nội dung hết thời hạn lưu trữ", "Delete expired content"),
+    "cert trust": ("Cài đặt chứng thư số của CA", "Install CA certificates"),
     "clock confirm": ("Xác nhận giờ hệ thống", "Confirm the system time"),
     "notary rotate": ("Thay khóa ký sổ cái", "Replace the ledger's signing key"),
     "recovery resume": ("Hoạt động lại sau khôi phục", "Resume service after a restore"),

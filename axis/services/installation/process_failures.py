@@ -12,6 +12,7 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.store.records import delete_record, select_record, select_records, upsert_record
+from axis.structs import prepare_struct_type
 
 _PREFIX: Final = "failure:"
 #: A process that fails again within this time must then work this long to count as recovered.
@@ -63,7 +64,7 @@ def save_failure(connection: sa.Connection, process: str, error: AxisError, now:
 def clear_failure(connection: sa.Connection, process: str, now: datetime) -> None:
     """Record that a process works, also in place of one that has stopped trying elsewhere."""
     for name, record in select_records(connection, _PREFIX + process.partition("-")[0]).items():
-        failure = msgspec.convert(record, ProcessFailure)
+        failure = msgspec.convert(record, prepare_struct_type(ProcessFailure))
         is_own = (failure.process, failure.host) == (process, socket.gethostname())
         if abs(now - failure.at) > _RELAPSE_TIME:
             delete_record(connection, name)
@@ -76,7 +77,7 @@ def list_failures(connection: sa.Connection, now: datetime, process: str = "") -
     records = select_records(connection, _PREFIX + process).values()
     return [
         build_failure_error(failure.process, failure.host, failure.cause)
-        for failure in msgspec.convert(list(records), list[ProcessFailure])
+        for failure in msgspec.convert(list(records), prepare_struct_type(list[ProcessFailure]))
         if not failure.is_over and now - failure.at < _MAX_AGE
     ]
 

@@ -18,6 +18,7 @@ from axis.store.checks import select_server_time
 from axis.store.engine import read_transaction, transaction
 from axis.store.records import select_record, upsert_record
 from axis.store.scheduler import advance_future_retries
+from axis.structs import prepare_struct_type
 
 TOLERANCE: Final = timedelta(seconds=60)
 #: Longer than any holiday, and shorter than a mistake in the month.
@@ -65,7 +66,7 @@ class TrustedTime(msgspec.Struct, frozen=True):
 def load_trusted_time(connection: sa.Connection) -> TrustedTime | None:
     """Return the stored state, or None if no process has run yet."""
     record = select_record(connection, _RECORD)
-    return msgspec.convert(record, TrustedTime) if record else None
+    return msgspec.convert(record, prepare_struct_type(TrustedTime)) if record else None
 
 
 def find_wrong_clock(connection: sa.Connection, now: datetime) -> AxisError | None:
