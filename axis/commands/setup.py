@@ -308,7 +308,7 @@ def _warn_of_local_backup(folder: Path) -> None:
 
 
 def _upgrade(*, has_backup: bool) -> None:
-    from axis.operations.setup import backups, machine, servers, upgrade
+    from axis.operations.setup import backups, machine, nginx, servers, upgrade
 
     units, is_set_up = upgrade.list_process_units(), machine.CONFIG.exists()
     if not machine.is_current_release():
@@ -325,6 +325,7 @@ def _upgrade(*, has_backup: bool) -> None:
     for path in upgrade.adopt_local_files():
         print_message("kept {path}, which differs from the package's unit", path=path)
     if is_set_up:
+        nginx.enable_restarts()
         _print_problems(upgrade.restrict_broker())
     upgrade.start_units(units)
     if is_set_up and machine.has_systemd():

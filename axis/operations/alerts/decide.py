@@ -74,6 +74,8 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     | {"doctor.backlog", "doctor.packages-unjudged", "doctor.untold"},
     "doctor.broker-alarm": _INTAKE_STOPPED | {"amqp.session-failing"},
     **dict.fromkeys(("clock.ahead", "clock.behind", "clock.jumped"), _CLOCK_WRONG),
+    "doctor.process-failed": frozenset({"doctor.site-unreachable"}),
+    "doctor.site-unreachable": frozenset({"doctor.most-disconnected", "doctor.system-unreached"}),
     "doctor.relay-failed": _INTAKE_STOPPED | {"doctor.no-consumer", "doctor.packages-unjudged"},
     "doctor.system-without-account": frozenset({"amqp.session-failing"}),
     "doctor.peer-down": frozenset(
@@ -212,6 +214,8 @@ def _is_cause(cause: AlarmRecord, alarm: AlarmRecord) -> bool:
         names = {get_server_name(str(place)) for place in places} | {alarm.subject}
         if names.isdisjoint(str(cause.facts["servers"]).split(", ")):
             return False
+    if cause.code == "doctor.process-failed":
+        return cause.subject.startswith("gateway")
     is_about_system = cause.code in ("doctor.peer-down", "doctor.system-without-account")
     return not is_about_system or cause.subject == alarm.subject
 

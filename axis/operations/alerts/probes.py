@@ -6,6 +6,7 @@ its work wrongly is reported by the process that uses it.
 
 from __future__ import annotations
 
+import ssl
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -15,7 +16,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from email.utils import mktime_tz, parsedate_tz
 from functools import partial
+from pathlib import Path
 from typing import Final
+from urllib.parse import urlsplit
 
 import sqlalchemy as sa
 
@@ -43,7 +46,9 @@ UNREACHABLE_CODES: Final = {
     "proxy": "doctor.proxy-unreachable",
 }
 _CLOCK_CODE: Final = "clock.disagrees"
-PROBE_CODES: Final = frozenset({*UNREACHABLE_CODES.values(), _CLOCK_CODE})
+_SITE_CODE: Final = "doctor.site-unreachable"
+NGINX_SITE: Final = Path("/etc/nginx/sites-enabled/axis")
+PROBE_CODES: Final = frozenset({*UNREACHABLE_CODES.values(), _CLOCK_CODE, _SITE_CODE})
 _MAX_SKEW_S: Final = 180
 _TIMEOUT_S: Final = 15.0
 _MAX_THREADS: Final = 32
@@ -83,7 +88,9 @@ def probe_supporting_servers(engine: sa.Engine, settings: Settings, now: datetim
             _CLOCK_CODE, names=", ".join(sorted(skews)), minutes=round(abs(skew) / 60)
         )
         problems.append((error, "axis"))
-    return replace_alarms(engine, UNREACHABLE_CODES.values(), problems, now=now)
+    if reason := _probe_public_address(settings):
+        problems.append((AxisError(_SITE_CODE, url=settings.gateway.url, reason=reason), "axis"))
+    return replace_alarms(engine, PROBE_CODES, problems, now=now)
 
 
 def _iter_servers(settings: Settings) -> Iterator[SupportingServer]:
@@ -142,6 +149,23 @@ def _probe(settings: Settings, skews: dict[str, float], server: SupportingServer
     except (OSError, ValueError) as error:
         return describe_io_error(error)
     return None
+
+
+def _probe_public_address(settings: Settings) -> str | None:
+    """Return why this machine's nginx does not lead to a gateway that answers, or None."""
+    url = urlsplit(settings.gateway.url)
+    if url.scheme != "https" or not NGINX_SITE.exists():
+        return None
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # the certificate has a check of its own
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    local, host = f"https://127.0.0.1:{url.port or 443}/health", {"Host": url.netloc}
+    try:
+        status = send_request(
+            local, headers=host, proxy=DIRECT, max_bytes=0, timeout_s=_TIMEOUT_S, tls=tls
+        ).status
+    except RequestFailedError as error:
+        return str(error)
+    return f"the server returned HTTP status {status}" if status in _OUTAGE_STATUSES else None
 
 
 def _iter_problems(

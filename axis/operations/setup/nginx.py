@@ -10,8 +10,9 @@ from typing import Final
 from cryptography import x509
 
 from axis.durable import write_durably
+from axis.operations.alerts.probes import NGINX_SITE
 from axis.operations.doctor.trust import TLS_CHAIN
-from axis.operations.setup.machine import SITE_TEMPLATE, run_program, start_unit
+from axis.operations.setup.machine import LOCAL_UNITS, SITE_TEMPLATE, run_program, start_unit
 from axis.settings import Settings
 from axis.trust.names import shorten_attribute
 
@@ -73,12 +74,21 @@ def install_certificate(files: tuple[bytes, bytes] | None, host: str) -> None:
     write_durably(TLS_CHAIN, files[0], mode=0o644)
 
 
+def enable_restarts() -> None:
+    """Have systemd restart a failed nginx that serves the axis, which Debian's unit does not."""
+    if NGINX_SITE.exists():
+        text = b"[Service]\nRestart=on-failure\nRestartSec=5\n"
+        write_durably(LOCAL_UNITS / "nginx.service.d/axis.conf", text, mode=0o644)
+
+
 def enable_site(host: str) -> None:
     """Enable the nginx site. An existing site keeps the administrator's changes."""
     if not _SITE.exists():
         text = SITE_TEMPLATE.read_text("utf-8").replace("truc.example.vn", host)
         write_durably(_SITE, text.encode(), mode=0o644)
     with suppress(FileExistsError):
-        Path("/etc/nginx/sites-enabled/axis").symlink_to(_SITE)
+        NGINX_SITE.symlink_to(_SITE)
     run_program("nginx", "-t")
+    enable_restarts()
+    run_program("systemctl", "daemon-reload")
     start_unit("nginx", "reload-or-restart")

@@ -557,13 +557,13 @@ def test_a_proxy_is_blamed_only_for_its_own_failure(installation, site):
 
 
 @on_sqlite
-@pytest.mark.parametrize(("hours", "codes"), [(0, set()), (-7, {("clock.disagrees", "axis")})])
-def test_the_clock_is_compared_with_the_supporting_servers(installation, site, hours, codes):
-    date = formatdate(installation.now.timestamp() + hours * 3600, usegmt=True)
-    site.server.RequestHandlerClass.date_time_string = lambda _: date
+def test_the_clock_is_compared_with_the_supporting_servers(installation, site):
     settings = Settings(notary=NotarySettings(tsa_url=site.url))
-    probe_supporting_servers(installation.engine, settings, installation.now)
-    assert diagnose(installation, "services") == codes
+    for hours, codes in ((-7, {("clock.disagrees", "axis")}), (0, set())):
+        date = formatdate(installation.now.timestamp() + hours * 3600, usegmt=True)
+        site.server.RequestHandlerClass.date_time_string = lambda _, date=date: date
+        probe_supporting_servers(installation.engine, settings, installation.now)
+        assert diagnose(installation, "services") == codes
 
 
 @on_sqlite

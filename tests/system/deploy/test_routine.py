@@ -227,3 +227,11 @@ def test_setup_warns_of_a_new_tls_issuer(server):
     assert "trust/ca.pem" in server.run("axis setup --certificate self-signed || [ $? = 1 ]\n")
     server.run("cp /etc/axis/tls/chain.pem /srv/truc/trust/ca.pem\nsystemctl restart axis-agent\n")
     server.check_delivery()
+
+
+def test_a_killed_nginx_is_restarted_and_a_stopped_one_is_reported(server):
+    server.run("systemctl kill --signal=KILL nginx\n")
+    server.check_delivery()
+    server.run("systemctl stop nginx\n")
+    with server.expect_alerts("doctor.site-unreachable"):
+        server.run("systemctl start nginx\n")
