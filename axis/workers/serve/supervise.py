@@ -17,9 +17,11 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext, suppress
+from ctypes import c_double
 from dataclasses import dataclass
 from functools import partial
 from multiprocessing.process import BaseProcess
+from multiprocessing.sharedctypes import RawValue
 from pathlib import Path
 from types import ModuleType
 
@@ -46,6 +48,9 @@ WATCH_INTERVAL_S = 0.2
 ON_DEMAND_CHECK_INTERVAL_S = 10.0
 MAX_RESTART_DELAY_S = 30.0
 STOP_TIMEOUT_S = 20.0
+#: A process that has not run at all for this long is killed and restarted.
+HANG_TIMEOUT_S = 90.0
+_PULSE_INTERVAL_S = 1.0
 #: After running this long, a process is restarted without back-off.
 STABLE_UPTIME_S = 10.0
 #: After running this long, the scheduler has sent its own alerts again.
@@ -95,6 +100,7 @@ class ProcessSupervisor:
         self._targets = targets
         self._on_demand = on_demand
         self._children: dict[str, _SupervisedProcess] = {}
+        self._silences: dict[str, c_double] = {}  #: seconds, which each process keeps resetting
 
     def start(self, *, fork: bool = False) -> None:
         """Start all supervised processes.
@@ -136,11 +142,19 @@ class ProcessSupervisor:
         # In a thread, because an unavailable database would block the restarts.
         threading.Thread(target=look, name="on-demand process monitor", daemon=True).start()
         while not stop.wait(WATCH_INTERVAL_S):
+            self._kill_hung()
             self.restart_exited()
             if also is not None:
                 also()
             new = wanted.keys() - self._children.keys()
             self._start({name: wanted[name] for name in sorted(new)})
+
+    def _kill_hung(self) -> None:
+        """Count this loop's own turns, so that a pause of the whole machine kills nothing."""
+        for name, child in self._children.items():
+            self._silences[name].value += WATCH_INTERVAL_S
+            if self._silences[name].value > HANG_TIMEOUT_S:
+                child.process.kill()
 
     def restart_exited(self) -> None:
         """Restart the processes that have exited and whose back-off delay has elapsed."""
@@ -150,13 +164,15 @@ class ProcessSupervisor:
                 steady = now - child.started > STABLE_UPTIME_S
                 child.pause_s = 0.1 if steady else min(child.pause_s * 2, MAX_RESTART_DELAY_S)
                 child.due = now + child.pause_s
+                has_hung = self._silences[name].value > HANG_TIMEOUT_S
                 log.error(
-                    "a process exited unexpectedly",
+                    "a process stopped responding" if has_hung else "a process exited unexpectedly",
                     extra={"worker": name, "exit": child.process.exitcode, "pause": child.pause_s},
                 )
                 child.exit_code = code = child.process.exitcode or 0
                 if code < 0 and self._is_reporting:  # otherwise it has stored its own reason
-                    report_exit(self._settings, name, describe_exit(code), wait_s=0)
+                    cause = AxisError("process.hung") if has_hung else describe_exit(code)
+                    report_exit(self._settings, name, cause, wait_s=0)
             elif child.due is None and now - child.started > _RECOVERY_UPTIME_S:
                 child.exit_code = None
             elif child.due is not None and now >= child.due:
@@ -192,8 +208,15 @@ class ProcessSupervisor:
     def _spawn(
         self, name: str, target: Callable[[Settings], None], fork: bool = False
     ) -> BaseProcess:
+        self._silences[name] = silence = RawValue(c_double)
         run = partial(
-            _run_child_process, target, self._settings, name, self._before, self._is_reporting
+            _run_child_process,
+            target,
+            self._settings,
+            name,
+            self._before,
+            self._is_reporting,
+            silence,
         )
         process: BaseProcess
         if fork:
@@ -239,12 +262,19 @@ def _run_forked_process(run: Callable[[], None], name: str) -> None:
         stop_tracing()  # a fork does not run exit handlers
 
 
+def _keep_resetting(silence: c_double) -> None:
+    while True:
+        silence.value = 0
+        time.sleep(_PULSE_INTERVAL_S)
+
+
 def _run_child_process(
     target: Callable[[Settings], None],
     settings: Settings,
     name: str,
     before: Callable[[Settings, str], None] | None,
-    is_reporting: bool = False,
+    is_reporting: bool,
+    silence: c_double,
 ) -> None:
     """Run a supervised process that shuts down if its supervisor dies.
 
@@ -260,6 +290,7 @@ def _run_child_process(
     threading.Thread(target=watch, name="supervisor monitor", daemon=True).start()
     # The supervisor gets the signal too, and stops this process.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    threading.Thread(target=_keep_resetting, args=[silence], name="pulse", daemon=True).start()
     try:
         with report_process(settings, name) if is_reporting else nullcontext():
             if before is not None:
