@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from axis.settings import Settings
 
 MARKER_FILE: Final = "drill.json"
+BROKER_NAME: Final = "axis-drill"  #: of its account and its virtual host
 ORIGIN_PREFIX: Final = "drill.invalid/"
 #: A drill continues the ledger in this segment. Earlier logs keep production's origin and key.
 DRILL_SEGMENT: Final = 70
@@ -54,7 +55,7 @@ def build_drill_settings(settings: Settings, marker: DrillMarker) -> Settings:
     """Replace production's signing keys, its servers, and the folders that it may share."""
     broker, management = settings.amqp.url, settings.hub.management
     if broker == marker.production_broker or not _is_local(broker):
-        broker = f"amqp://axis-drill:{marker.broker_password}@127.0.0.1:5672/axis-drill"
+        broker = f"amqp://{BROKER_NAME}:{marker.broker_password}@127.0.0.1:5672/{BROKER_NAME}"
         management = ""
     clamd, schedule = settings.attachments.clamd, settings.reports.schedule
     changes: dict[str, dict[str, Any]] = {

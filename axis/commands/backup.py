@@ -49,9 +49,8 @@ def backup(context: click.Context) -> None:
     from axis.operations.backup.generations import create_generation
 
     if context.invoked_subcommand is None:
-        print_message(
-            "created the backup {name}", name=create_generation(*_open_backup(context.obj))
-        )
+        with _run_step(context.obj, "database") as opened:
+            print_message("created the backup {name}", name=create_generation(*opened))
 
 
 @backup.command
@@ -67,7 +66,8 @@ def files(session: CommandSession) -> None:
     """
     from axis.operations.backup.files import back_up_files
 
-    back_up_files(*_open_backup(session))
+    with _run_step(session, "files") as opened:
+        back_up_files(*opened)
 
 
 @backup.command
@@ -87,7 +87,8 @@ def verify(session: CommandSession) -> None:
         time = at.astimezone(VIETNAM_TIMEZONE).isoformat()
         print_message("the restored database has all commits up to {time}", time=time)
 
-    name = verify_generation(*_open_backup(session), report_end=print_end)
+    with _run_step(session, "verification") as opened:
+        name = verify_generation(*opened, report_end=print_end)
     print_message("verified the backup {name}", name=name)
 
 
@@ -105,6 +106,15 @@ def repair(session: CommandSession) -> None:
     from axis.operations.backup.repair import repair_backup
 
     repair_backup(*_open_backup(session))
+
+
+@contextmanager
+def _run_step(session: CommandSession, step: str) -> Iterator[tuple[BackupFolder, Path | None]]:
+    from axis.operations.backup.share import record_outcome
+
+    opened = _open_backup(session)
+    with record_outcome(opened[0], step):
+        yield opened
 
 
 def _open_backup(session: CommandSession) -> tuple[BackupFolder, Path | None]:

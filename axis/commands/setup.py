@@ -281,6 +281,8 @@ def _print_summary(settings: Settings) -> None:
 
     print_line("")
     print_result("Console: {url}", url=get_console_url(settings))
+    if settings.is_drill:  # nobody needs its keys
+        return
     print_result("Put two offline copies of these files in separate safes:")
     for path in {machine.CONFIG: 0} | {path: 0 for _, path in list_secret_files(settings)}:
         print_line(f"  {path}")
@@ -288,8 +290,7 @@ def _print_summary(settings: Settings) -> None:
         print_line(f"  {path}")
     print_result("Offices check their receipts with this verifier key:")
     print_line(f"  {machine.run_program(machine.PROGRAM, 'ledger', 'key').splitlines()[0]}")
-    if not settings.is_drill:
-        _warn_of_local_backup(settings.path(settings.backup.path))
+    _warn_of_local_backup(settings.path(settings.backup.path))
     print_result(
         "Administrators run all further commands in /srv/axis, under their own accounts. Give a "
         "new account its password for this machine with `passwd NAME`."

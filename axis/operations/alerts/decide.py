@@ -64,7 +64,7 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "doctor.disk-full": _INTAKE_STOPPED
     | {"doctor.process-failed", "doctor.relay-failed", "doctor.notary-behind"}
     | {"body.store-unavailable", "doctor.backup-disk", "doctor.broker-alarm"}
-    | {"doctor.backup-unreachable"},
+    | {"doctor.backup-unreachable", "doctor.backup-overdue"},
     "doctor.backup-unreachable": frozenset(
         {"doctor.backup-disk", "doctor.backup-overdue", "doctor.slot-behind"}
         | {"doctor.commits-blocked"}

@@ -16,9 +16,11 @@ def examine_folder(folder: Path, mount: str, *, is_writer: bool) -> dict[str, ob
     """Return the fields of ``ShareStatus``. ``mount`` is set if the folder has been used before."""
     files, real = folder / "files", folder.resolve()
     missing = _list_mount_points("/etc/fstab") - _list_mount_points("/proc/self/mounts") - {"/"}
-    is_missing = mount and not (os.path.ismount(mount) and files.exists())
+    is_missing = mount and not os.path.ismount(mount)
     if is_missing or any(map(real.is_relative_to, missing)):
         return {"problem": "the backup server is not mounted"}
+    if mount and not files.exists():
+        return {"problem": "the folder has no backup; if its server was replaced, run `axis setup`"}
     disk = os.statvfs(folder)
     # systemd shows all services but the backup's a read-only view of the folder.
     is_sandboxed = not is_writer and bool(disk.f_flag & os.statvfs("/").f_flag & os.ST_RDONLY)

@@ -11,6 +11,8 @@ from typing import Final
 from axis.durable import write_durably
 from axis.operations.backup import generations, postgresql
 from axis.operations.backup.folder import INTERRUPTION_MARKER, BackupFolder, act_as
+from axis.operations.backup.share import read_failure, record_outcome
+from axis.operations.backup.wal import has_gap
 from axis.store.checks import BACKUP_SLOT
 
 _SLOT: Final = f"from pg_replication_slots where slot_name = '{BACKUP_SLOT}'"
@@ -27,21 +29,26 @@ def repair_backup(backup: BackupFolder, config: Path | None) -> None:
     if not backup.sqlite and backup.wal.exists() and is_stream_broken(backup, query):
         generations.require_current_database(backup, config)
         restart_stream(backup, query)
+    elif not backup.sqlite and _lacks_segment(backup):
+        with act_as(backup.service):
+            write_durably(backup.settings.path(INTERRUPTION_MARKER), b"")
     limits = backup.settings.backup
     is_interrupted = backup.settings.path(INTERRUPTION_MARKER).exists()
     database_s = 0 if is_interrupted else limits.database_hours * 3600
-    for step, run, limit_s, retry_s in (
+    for step, run, age_s, retry_s in (
         ("database", generations.create_generation, database_s, 600),
         ("verification", generations.verify_generation, limits.verification_days * 86400, 6 * 3600),
     ):
         done, attempt = backup.files / f"{step}.done", backup.files / f"{step}.attempt"
+        limit_s = 0 if read_failure(backup.settings, step) else age_s
         if _is_recent(done, limit_s):
             continue
         with backup.open_generations(), act_as(backup.service):  # a timer's run may be under way
             if _is_recent(done, limit_s) or _is_recent(attempt, retry_s):
                 return
             attempt.touch()
-        run(backup, config)
+        with record_outcome(backup, step):
+            run(backup, config)
         with act_as(backup.service):
             attempt.unlink()
 
@@ -69,6 +76,11 @@ def restart_stream(backup: BackupFolder, query: Callable[[str], str]) -> None:
             backup.close_wal()
         # A slot that reserves no WAL yet would lose it in a crash before the next checkpoint.
         query(f"select pg_create_physical_replication_slot('{BACKUP_SLOT}', true)")
+
+
+def _lacks_segment(backup: BackupFolder) -> bool:
+    with backup.open_generations() as found:
+        return any(backup.find_wal(g) == backup.wal and has_gap(backup.wal, g) for g in found[-1:])
 
 
 def _is_recent(marker: Path, limit_s: float) -> bool:

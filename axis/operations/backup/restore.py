@@ -70,7 +70,7 @@ def plan_restore(
         raise AxisError("backup.empty", path=str(path))
     config = config or (Path(manifest.config) if manifest.config else None)
     saved = max(files.list_versions(path, "config"), default=None)
-    is_lost = saved and config and not config.exists()
+    is_lost = saved and config and (not config.exists() or _is_left_over(path, config))
     settings = load_settings(saved if is_lost else config)
     backup = BackupFolder(path, settings, manifest.owner)
     if is_drill:
@@ -105,6 +105,14 @@ def plan_restore(
         is_drill=is_drill,
         has_later_wal=has_later_wal,
     )
+
+
+def _is_left_over(path: Path, config: Path) -> bool:
+    """Return whether a machine without production has an earlier version of the settings."""
+    *earlier, _ = (version.read_bytes() for version in files.list_versions(path, "config"))
+    settings = load_settings(config)
+    has_production = settings.path(settings.notary.salt_key).exists() and not settings.is_drill
+    return not has_production and config.read_bytes() in earlier
 
 
 def run_restore(plan: RestorePlan, report_end: Callable[[datetime], None] = lambda _: None) -> bool:
@@ -179,9 +187,10 @@ def _restore_files(plan: RestorePlan) -> bool:
         files.restore_files(backup, lambda name: _locate(backup.settings, name))
         has_checkpoints = files.restore_checkpoints(backup)
         files.restore_content(backup)
-        if plan.config and not plan.config.exists():
+        if plan.config:
             with act_as(ROOT_ACCOUNT):
                 source = files.list_versions(backup.path, "config")[-1]
+                plan.config.unlink(missing_ok=True)  # the backup also has a left-over version
                 files.copy_file(source, plan.config, owner=backup.service.pw_uid)
     return has_checkpoints
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -15,6 +16,7 @@ from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.backup import probe
 from axis.operations.backup.folder import BackupFolder, act_as, create_private_folder, find_account
+from axis.services.installation.process_failures import describe_crash
 from axis.settings import Settings
 from axis.structs import prepare_struct_type
 
@@ -80,6 +82,27 @@ def open_share(settings: Settings) -> BackupFolder:
     if not backup:
         raise AxisError("backup.folder", path=known.path, reason=status.problem)
     return backup
+
+
+@contextmanager
+def record_outcome(backup: BackupFolder, step: str) -> Iterator[None]:
+    """Keep the cause of a step's failure in the home for ``axis doctor``, until it succeeds."""
+    path = backup.settings.path(f".backup-{step}-failure")
+    try:
+        yield
+    except Exception as error:
+        with suppress(OSError), act_as(backup.service):
+            write_durably(path, msgspec.json.encode(describe_crash(error).describe_cause()))
+        raise
+    with suppress(OSError), act_as(backup.service):
+        path.unlink()
+
+
+def read_failure(settings: Settings, step: str) -> dict[str, Any]:
+    """Return the cause that :func:`record_outcome` has kept, or an empty dictionary."""
+    with suppress(OSError, msgspec.DecodeError):
+        return dict(msgspec.json.decode(settings.path(f".backup-{step}-failure").read_bytes()))
+    return {}
 
 
 def read_share_record(settings: Settings) -> ShareStatus:

@@ -26,6 +26,19 @@ def list_segments(folder: Path) -> list[Path]:
     return sorted({*begun, *folder.glob(_SEGMENT_PATTERN)})
 
 
+def has_gap(folder: Path, generation: Path) -> bool:
+    """Return whether a segment is missing between a generation and the newest one in a folder."""
+    if not (own := list_segments(generation / "data/pg_wal")):
+        return False
+    per_log = (1 << 32) // own[0].stat().st_size
+    first, *others = (
+        int(path.name[8:16], 16) * per_log + int(path.name[16:24], 16)
+        for path in (own[-1], *folder.glob(f"{_SEGMENT_PATTERN}*"))
+    )
+    later = {number for number in others if number > first}
+    return len(later) < max(later, default=first) - first
+
+
 class WalSnapshot:
     """The extent of a WAL folder before a replay. A running receiver may add to it afterwards."""
 

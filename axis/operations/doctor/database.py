@@ -11,7 +11,7 @@ from msgspec import UNSET
 
 from axis.errors import AxisError
 from axis.operations.backup.folder import INTERRUPTION_MARKER
-from axis.operations.backup.share import PROBE_TIMEOUT_S, inspect_share
+from axis.operations.backup.share import PROBE_TIMEOUT_S, inspect_share, read_failure
 from axis.operations.doctor.disks import (
     VOLATILE_FILE_SYSTEMS,
     get_file_system_type,
@@ -19,6 +19,7 @@ from axis.operations.doctor.disks import (
 )
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.installation.alarms import find_check_result
+from axis.settings import load_settings
 from axis.store.checks import (
     BACKUP_SLOT,
     BackupSlotState,
@@ -183,10 +184,25 @@ def _check_backup_folder(context: CheckContext, findings: CheckFindings) -> None
         ("database", "axis backup", limits.database_hours * 3600),
         ("verification", "axis backup verify", limits.verification_days * 86400),
     ):
+        invalid = _describe_invalid_settings() if step == "files" else {}
+        if cause := invalid or read_failure(settings, step):
+            cause |= {"problem": "doctor.backup-failed", "command": command, "path": limits.path}
+            findings.add(AxisError("doctor.backup-overdue", **cause))
+            continue
         if step == "database" and settings.path(INTERRUPTION_MARKER).exists():
             continue  # the slot's alert lasts until there is a new generation
         if context.now().timestamp() - share.done_at.get(step, 0) > limit_s:
             findings.add(AxisError("doctor.backup-overdue", command=command, path=limits.path))
+
+
+def _describe_invalid_settings() -> dict[str, Any]:
+    """Each backup reads the settings anew, and without them it cannot record its failure."""
+    try:
+        if config := os.environ.get("AXIS_CONFIG"):
+            load_settings(Path(config))
+    except AxisError as error:
+        return error.describe_cause()
+    return {}
 
 
 def check_grants(context: CheckContext, findings: CheckFindings) -> None:

@@ -20,6 +20,7 @@ from urllib.parse import unquote, urlsplit
 from axis.broker.management import parse_vhost
 from axis.broker.topology import get_amqp_account_name
 from axis.directory.values import ReceiveMethod
+from axis.drill import BROKER_NAME
 from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
 from axis.operations.backup.folder import act_as
@@ -132,7 +133,7 @@ class LocalBroker:
             _write_files(self._files.plan_name())
 
     def _has_only_own_files(self) -> bool:
-        vhosts = [self._vhost, *(self._prefix + system for system in self.systems)]
+        vhosts = [self._vhost, BROKER_NAME, *(self._prefix + system for system in self.systems)]
         return self._files.is_dedicated(vhosts, self._prefix)
 
     def _has_other_users(self) -> bool:
@@ -140,7 +141,7 @@ class LocalBroker:
         definitions = _query("export_definitions", "-")
         status = _query("cluster_status", "--formatter=json")
         own = {unquote(url.username or "guest") for url in (self._url, self._manager)}
-        others = {user["name"] for user in definitions["users"]} - own - {"guest"}
+        others = {user["name"] for user in definitions["users"]} - own - {"guest", BROKER_NAME}
         others |= {q["vhost"] for q in definitions["queues"] if not q["name"].startswith("axis.")}
         clients = run_program("rabbitmqctl", "list_connections", "-s", "user", "peer_host")
         for user, _, host in (line.partition("\t") for line in clients.splitlines()):

@@ -34,6 +34,7 @@ from adapters.tools.servers.postgresql import PrivatePostgreSQL, find_postgresql
 from axis.operations.alerts.watch import HealthMonitor
 from axis.operations.backup import files, generations, restore
 from axis.operations.backup.share import probe_folder
+from axis.operations.backup.wal import has_gap
 from axis.operations.doctor.runner import run_checks
 from axis.services.installation.key_files import create_notary_key
 from axis.services.installation.resources import open_body_store
@@ -529,3 +530,41 @@ def test_the_settings_file_that_serve_prints_leads_to_its_home(tmp_path, monkeyp
     assert result.exit_code == 0, result.exception
     plan = restore.plan_restore(folder, config, until=None, name=None, data=None)
     assert plan.backup.settings.home == settings.home
+
+
+def test_a_failed_run_is_reported_at_once_with_its_cause_and_is_repeated(site, monkeypatch):
+    def list_causes() -> list[str]:
+        settings = replace(site.settings, doctor=replace(site.settings.doctor, answer_s=60))
+        facts = (problem.facts for problem in run_checks(settings, ["backup"])[0].troubles)
+        return [f["cause_code"] for f in facts if f.get("problem") == "doctor.backup-failed"]
+
+    assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
+    away = (site.home / "salt.key").rename(site.root / "away")
+    assert [site.run("backup")] == list_causes()
+    away.rename(site.home / "salt.key")
+    assert site.run("backup", "repair") == "ok"
+    assert (list_causes(), len(site.list_generations())) == ([], 2)
+    monkeypatch.setenv("AXIS_CONFIG", str(site.config))
+    site.config.write_text(site.config.read_text() + "\ngeneration = 14\n")
+    assert list_causes() == ["settings.invalid"]
+
+
+def test_settings_that_are_left_over_on_a_spare_machine_are_replaced(site):
+    assert site.run("backup") == "ok"
+    site.config.write_text(newest := (old := site.config.read_text()) + "\n# changed\n")
+    assert site.run("backup", "files") == "ok"
+    site.config.write_text(old)
+    shutil.rmtree(site.home)
+    assert site.run("restore", site.backup, "--yes") == "ok"
+    assert site.config.read_text() == newest
+
+
+@pytest.mark.parametrize("missing", range(253, 259))
+def test_only_a_missing_segment_after_the_generation_is_a_gap(tmp_path, missing):
+    names = {n: f"00000001{n // 256:08X}{n % 256:08X}" for n in range(253, 259)}
+    (own := tmp_path / "data/pg_wal").mkdir(parents=True)
+    with (own / names[254]).open("wb") as file:
+        file.truncate(1 << 24)
+    for number in names.keys() - {missing}:
+        (tmp_path / (names[number] + ".partial" * (number == 258))).touch()
+    assert has_gap(tmp_path, tmp_path) == (missing in (255, 256, 257))
