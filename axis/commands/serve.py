@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from axis.commands.support.output import print_message, print_refusal
-from axis.commands.support.processes import prevent_restart, run_as_process
+from axis.commands.support.processes import is_unit_process, prevent_restart, run_as_process
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
@@ -52,6 +52,7 @@ def serve(session: CommandSession, private_broker: bool) -> None:
     from axis.workers.serve.logs import configure_logging
     from axis.workers.serve.prepare import prepare_installation_in_fork, write_running_settings
     from axis.workers.serve.processes import get_on_demand_targets, get_process_targets
+    from axis.workers.serve.reporting import retry_with_alerts
     from axis.workers.serve.startup import ServerWaiter, initialize_process
     from axis.workers.serve.supervise import ProcessSupervisor
 
@@ -70,7 +71,10 @@ def serve(session: CommandSession, private_broker: bool) -> None:
         if not waiter.wait_for_database(engine, DirectAlerter(settings).report):
             return
         engine.dispose()  # the forks must not inherit its connection
-        prepare_installation_in_fork(settings)
+        if not is_unit_process():
+            prepare_installation_in_fork(settings)
+        elif not retry_with_alerts(settings, prepare_installation_in_fork, stop):
+            return
         # The processes start even without RabbitMQ, to answer health checks and send alerts.
         waiter.check_queues_once(settings)
         config = write_running_settings(settings) if private_broker else None

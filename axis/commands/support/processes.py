@@ -11,13 +11,18 @@ from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
 
+def is_unit_process() -> bool:
+    """Return whether this is the main process of a systemd unit."""
+    return os.environ.get("SYSTEMD_EXEC_PID") == str(os.getpid())
+
+
 @contextmanager
 def prevent_restart(session: CommandSession) -> Iterator[None]:
     """In a unit's main process, turn an error into the exit code that systemd does not retry."""
     try:
         yield
     except AxisError as error:
-        if os.environ.get("SYSTEMD_EXEC_PID") != str(os.getpid()):
+        if not is_unit_process():
             raise
         print_refusal(error.refusal, session.lang)
         raise SystemExit(os.EX_CONFIG) from error

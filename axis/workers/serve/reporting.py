@@ -11,7 +11,7 @@ import socket
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -21,6 +21,7 @@ import sqlalchemy as sa
 from axis.background import BackgroundCall
 from axis.errors import AxisError
 from axis.operations.alerts.direct import DirectAlerter
+from axis.operations.alerts.recipients import load_mail_settings
 from axis.outages import get_current_failure
 from axis.services.installation import process_failures as failures
 from axis.services.installation.resources import use_database
@@ -28,6 +29,7 @@ from axis.services.installation.system_clock import find_wrong_clock, load_trust
 from axis.settings import Settings, load_settings
 from axis.store.checks import select_server_time
 from axis.store.engine import read_transaction, transaction, use_local_commits
+from axis.workers.serve.startup import log_startup_error
 
 log = logging.getLogger(__name__)
 
@@ -62,6 +64,29 @@ def report_exit(
 
     with suppress(*_DATABASE_ERRORS):  # including the timeout
         BackgroundCall[None]("exit report").run(save, timeout_s=wait_s)
+
+
+def retry_with_alerts(
+    settings: Settings, prepare: Callable[[Settings], None], stop: threading.Event
+) -> bool:
+    """Repeat a step of the start, and alert while it fails. Return False if stopped first."""
+    alerter, recipients = None, settings
+    while not stop.is_set():
+        try:
+            prepare(settings)
+        except (AxisError, OSError) as error:
+            cause = failures.describe_crash(error).describe_cause()
+            problem = AxisError("process.not-started", path=str(settings.path("")), **cause)
+            log_startup_error("serve", problem.refusal)
+            with suppress(*_DATABASE_ERRORS), use_database(settings.database_url) as engine:
+                recipients = load_mail_settings(engine, settings)
+            (alerter := alerter or DirectAlerter(recipients)).report([problem])
+            stop.wait(REPORT_INTERVAL_S)
+        else:
+            if alerter:
+                alerter.report([])
+            return True
+    return False
 
 
 def alert_about_scheduler(settings: Settings, alerter: DirectAlerter, code: int | None) -> None:
