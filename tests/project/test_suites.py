@@ -75,6 +75,7 @@ def test_every_entry_of_the_quick_suite_names_a_test():
 
 
 @pytest.mark.system
+@pytest.mark.slow
 def test_the_quick_suite_has_tests_in_every_folder_and_a_delivery_through_every_api():
     words = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-m", "quick"]
     variables = {k: v for k, v in os.environ.items() if k not in ("TEST_SHARD", "PYTEST_ADDOPTS")}

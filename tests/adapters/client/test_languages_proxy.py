@@ -56,6 +56,7 @@ def build_dotnet(folder, monkeypatch):
 
 
 @pytest.mark.parametrize("build", [build_java, build_javascript, build_php, build_dotnet])
+@pytest.mark.slow
 def test_a_client_uses_the_variables_or_its_option_and_reports_a_failing_proxy(
     build, tmp_path, monkeypatch
 ):

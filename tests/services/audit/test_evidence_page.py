@@ -166,6 +166,7 @@ def test_the_summary_marks_the_recipients_without_the_document_and_lists_them_fi
     assert len(marks) == 2
 
 
+@pytest.mark.slow
 def test_the_first_screen_tells_of_a_recall_and_opens_the_attachments(
     reader: Reader, case: Case
 ) -> None:

@@ -77,6 +77,7 @@ async def test_nothing_is_taken_while_the_disk_of_the_bodies_is_away(
     assert caught.value.facts["reason"] == "disk-away"
 
 
+@pytest.mark.slow
 async def test_nothing_is_taken_while_rabbitmq_is_away(amqp_url: str, tmp_path: Path) -> None:
     async with open_connection(amqp_url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
@@ -88,6 +89,7 @@ async def test_nothing_is_taken_while_rabbitmq_is_away(amqp_url: str, tmp_path: 
     assert caught.value.facts["reason"] == "broker-away"
 
 
+@pytest.mark.slow
 async def test_nothing_is_taken_while_rabbitmq_has_an_alarm_and_all_as_soon_as_it_is_over(
     own_rabbitmq: PrivateRabbitMQ, tmp_path: Path
 ) -> None:

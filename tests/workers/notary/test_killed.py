@@ -36,6 +36,7 @@ def be_the_notary(url: str, home: str) -> None:
 @pytest.mark.parametrize(
     "engine", [pytest.param("sqlite", marks=pytest.mark.slow), "postgresql"], indirect=True
 )
+@pytest.mark.slow
 def test_a_notary_killed_again_and_again_under_load_leaves_a_log_that_verifies(
     engine: sa.Engine, tmp_path: Path
 ) -> None:
