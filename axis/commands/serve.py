@@ -50,9 +50,8 @@ def serve(session: CommandSession, private_broker: bool) -> None:
     from axis.settings import RUNNING_SETTINGS_FILE
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.logs import configure_logging
-    from axis.workers.serve.prepare import prepare_installation_in_fork, write_running_settings
+    from axis.workers.serve.prepare import write_running_settings
     from axis.workers.serve.processes import get_on_demand_targets, get_process_targets
-    from axis.workers.serve.reporting import retry_with_alerts
     from axis.workers.serve.startup import ServerWaiter, initialize_process
     from axis.workers.serve.supervise import ProcessSupervisor
 
@@ -71,9 +70,7 @@ def serve(session: CommandSession, private_broker: bool) -> None:
         if not waiter.wait_for_database(engine, DirectAlerter(settings).report):
             return
         engine.dispose()  # the forks must not inherit its connection
-        if not is_unit_process():
-            prepare_installation_in_fork(settings)
-        elif not retry_with_alerts(settings, prepare_installation_in_fork, stop):
+        if not _prepare(settings, stop):
             return
         # The processes start even without RabbitMQ, to answer health checks and send alerts.
         waiter.check_queues_once(settings)
@@ -124,6 +121,17 @@ def serve(session: CommandSession, private_broker: bool) -> None:
 
         supervisor.watch(stop, also=tell_address)
     print_message("the axis has stopped; no accepted packages were lost")
+
+
+def _prepare(settings: Settings, stop: threading.Event) -> bool:
+    """Prepare the installation, or return False if stopped. Nobody would see a unit's error."""
+    from axis.workers.serve.prepare import prepare_installation_in_fork
+    from axis.workers.serve.reporting import retry_with_alerts
+
+    if is_unit_process():
+        return retry_with_alerts(settings, prepare_installation_in_fork, stop)
+    prepare_installation_in_fork(settings)
+    return True
 
 
 def _choose_addresses(session: CommandSession, private_broker: bool) -> Settings:

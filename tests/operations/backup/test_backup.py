@@ -546,7 +546,7 @@ def test_a_failed_run_is_reported_at_once_with_its_cause_and_is_repeated(site, m
     assert (list_causes(), len(site.list_generations())) == ([], 2)
     monkeypatch.setenv("AXIS_CONFIG", str(site.config))
     site.config.write_text(site.config.read_text() + "\ngeneration = 14\n")
-    assert list_causes() == ["settings.invalid"]
+    assert list_causes() == ["form.unknown-key"]
 
 
 def test_settings_that_are_left_over_on_a_spare_machine_are_replaced(site):
