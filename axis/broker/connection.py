@@ -92,6 +92,10 @@ async def _close(connection: AbstractConnection) -> None:
     closing.add_done_callback(lambda task: task.cancelled() or task.exception())
     try:
         await asyncio.wait({closing}, timeout=_CLOSE_TIMEOUT_S)
+    except asyncio.CancelledError:
+        # If the event loop shuts down during an interrupted close, aio-pika waits for ever.
+        await asyncio.wait({closing}, timeout=_CLOSE_TIMEOUT_S)
+        raise
     finally:
         closing.cancel()
 
