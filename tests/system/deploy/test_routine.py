@@ -172,7 +172,8 @@ def test_an_invalid_webhook_is_reported_and_mail_still_reports_a_broker_outage(s
     server.run("systemctl stop rabbitmq-server\n")
     with server.expect_alerts("doctor.alert-setting", "bus.unavailable"):
         assert "broker-away" in server.run("curl -s http://127.0.0.1:8040/ready\n")
-        assert "broker-away" not in server.run(f"curl -sk {URL}/ready\n")
+        server.run("ip address add 192.0.2.7/32 dev lo\n")  # stands for a remote client
+        assert server.run(f"curl -sk --interface 192.0.2.7 {URL}/ready\n") == '{"ok":false}'
         server.run("sed -i '/^webhooks/d' /etc/axis/axis.toml\n")
         server.run("systemctl start rabbitmq-server\nsystemctl restart axis\n")
 
