@@ -241,4 +241,5 @@ def test_a_killed_nginx_is_restarted_and_a_stopped_one_is_reported(server):
 def test_a_start_without_the_data_disk_is_reported_and_continues_with_it(server):
     server.run("systemctl stop axis\nmount -t tmpfs empty /var/lib/axis\nsystemctl start axis\n")
     with server.expect_alerts("process.not-started"):
-        server.run("mount --bind /mnt/disk/data/axis /var/lib/axis\n")
+        server.run("mount --mkdir --bind /mnt/disk/data /run/data\n")  # the tmpfs also covers it
+        server.run("mount --bind /run/data/axis /var/lib/axis\n")
