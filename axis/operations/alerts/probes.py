@@ -142,7 +142,7 @@ def _probe(settings: Settings, skews: dict[str, float], server: SupportingServer
         if date and "Age" not in response.headers:  # a cache repeats an earlier date
             with suppress(ValueError, OverflowError):
                 skews[server.name] = mktime_tz(date) - time.time()
-        if status in _OUTAGE_STATUSES and server.kind not in ("webhook", "proxy"):
+        if status in _OUTAGE_STATUSES and not is_webhook:
             raise RequestFailedError(f"the server returned HTTP status {status}")
     except AxisError as error:
         return None if error.code == "alert.settings" else error.refusal.text()

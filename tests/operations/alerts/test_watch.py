@@ -552,6 +552,8 @@ def test_a_proxy_is_blamed_only_for_its_own_failure(installation, site):
     assert probe(f"http://127.0.0.1:{REFUSING}") == {"doctor.proxy-unreachable"}
     with run_proxy() as proxy:
         assert probe(proxy.url) == probe("none") == {"doctor.openid-unreachable"}
+        proxy.status = 503
+        assert probe(proxy.url) == {"doctor.proxy-unreachable"}
         proxy.needs_password = True
         assert probe(proxy.url) == {"doctor.proxy-unreachable"}
 
