@@ -89,10 +89,20 @@ def use_local_commits(
     local = _open_postgresql(
         url, {"synchronous_commit": "local", **parameters}, pool_size=pool_size
     )
-    try:
+    with close_after_use(local):
         yield local
+
+
+@contextmanager
+def close_after_use(engine: sa.Engine) -> Iterator[None]:
+    """Dispose of an engine after a block, and close the connections that threads return later."""
+    closed = threading.Event()
+    sa.event.listen(engine, "checkin", lambda _, record: closed.is_set() and record.invalidate())
+    try:
+        yield
     finally:
-        local.dispose()
+        closed.set()
+        engine.dispose()
 
 
 def _open_postgresql(url: str, parameters: Mapping[str, str], **options: Any) -> sa.Engine:

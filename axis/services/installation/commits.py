@@ -9,7 +9,12 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.store.checks import are_commits_blocked
-from axis.store.engine import open_read_connection, open_read_only_engine, use_local_commits
+from axis.store.engine import (
+    close_after_use,
+    open_read_connection,
+    open_read_only_engine,
+    use_local_commits,
+)
 
 
 @contextmanager
@@ -22,10 +27,8 @@ def open_commit_check(url: str) -> Iterator[Callable[[], bool]]:
             return are_commits_blocked(connection)
         return False  # an unavailable database has an error of its own
 
-    try:
+    with close_after_use(engine):
         yield check
-    finally:
-        engine.dispose()
 
 
 def use_unblocked_engine(engine: sa.Engine, pool_size: int) -> AbstractContextManager[sa.Engine]:
