@@ -1,4 +1,4 @@
-"""Fixtures: one set of offices and one browser for all tests of the console."""
+"""Fixtures: installations and a browser for the tests of the console."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ from tests.support.chromium import find_chromium, launch_chromium
 from tests.support.installation import build
 
 
-@pytest.fixture(scope="session")
+# Not per session: pages depend on the age of the data, and a session can last for hours.
+@pytest.fixture(scope="module")
 def world(
     postgresql: PrivatePostgreSQL,
     postgresql_template: str,
@@ -50,7 +51,7 @@ def _troubles_template(cheap_passwords: None, tmp_path_factory: pytest.TempPathF
     return build_troubles(tmp_path_factory.mktemp("template"))
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def troubles(_troubles_template: Troubles, tmp_path_factory: pytest.TempPathFactory) -> Troubles:
     """An installation with each kind of trouble, for tests that change nothing."""
     return copy_troubles(_troubles_template, tmp_path_factory.mktemp("troubles"))

@@ -11,6 +11,8 @@ from msgspec import structs
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.deadlines import DeliveryDeadlines
+from axis.errors import AxisError
+from axis.services.installation.alarms import raise_alarm
 from axis.services.reports.closing import get_period_report
 from axis.services.reports.daily import DailyTally
 from axis.services.reports.days import get_daily_report
@@ -157,3 +159,14 @@ def test_a_status_about_an_urgent_document_is_not_counted_as_urgent(own_troubles
     own_troubles.packages["status"] = status.package_id
     own_troubles.age("status", timedelta(hours=1))
     assert count_urgent() == before
+
+
+def test_the_alert_of_a_disconnected_system_is_shown_in_its_row(own_troubles: Troubles) -> None:
+    world, console = own_troubles.world, own_troubles.users["national"]
+    error = AxisError("doctor.system-unreached", system="nghean", name="A", hours=8, offices=2)
+    raise_alarm(world.engine, error.refusal, "nghean", now=world.now)
+    page = console.get("/")
+    (form,) = page.find("//form[input[@value='doctor.system-unreached']]")
+    assert form.xpath("ancestor::li/@data-system") == ["nghean"]
+    page = console.request("POST", "/alerts/ack", data=dict(form.form_values()))
+    assert "quocgia" in page.find("string(//li[@data-system='nghean'])")

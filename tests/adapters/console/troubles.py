@@ -25,6 +25,7 @@ from axis.services.deliveries.mailbox import refuse_delivery
 from axis.services.installation.key_files import create_notary_key, write_key_file
 from axis.services.search.indexing import SearchIndexer
 from axis.store.engine import transaction
+from axis.store.tables.administrators import CONSOLE_SESSION
 from axis.store.tables.delivery import DELIVERY
 from axis.trust.pki import KeyKind, issue_certificate
 from axis.workers.notary.process import sequence_pending_entries
@@ -107,6 +108,10 @@ def copy_troubles(template: Troubles, home: Path) -> Troubles:
     """Copy an installation that has not been used since it was built."""
     world = World(template.world.axis, home / "axis")
     world.now = max(world.now, template.world.now)
+    with transaction(world.engine) as connection:  # the sessions may have expired since then
+        connection.execute(
+            sa.update(CONSOLE_SESSION).values(created_at=world.now, seen_at=world.now)
+        )
     app = open_console(world).app
     users = {role: Client(app, user.session) for role, user in template.users.items()}
     return Troubles(world, dict(template.packages), dict(template.enrollments), users)

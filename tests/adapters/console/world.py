@@ -24,6 +24,7 @@ from msgspec import structs
 
 from adapters.gateway.installation import GatewayServices
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
+from axis.delivery.reach import LastSystemActivity
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import Delivery
 from axis.envelope.dates import format_edxml_date
@@ -36,6 +37,7 @@ from axis.store.alarms import save_alarm
 from axis.store.deliveries import list_package_deliveries
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
+from axis.store.systems import save_last_requests
 from axis.store.trust import insert_certificate, insert_certificate_binding
 from axis.trust.access.sealing import KEY_BYTES
 from axis.trust.pki import KeyKind, issue_certificate
@@ -45,7 +47,7 @@ from cli import axis
 from tests.support.attachments import check_all
 from tests.support.documents import H14, H41, document, package
 from tests.support.gateway import Gateway, gateway_of
-from tests.support.installation import Installation
+from tests.support.installation import SYSTEMS, Installation
 
 UNCONNECTED = "000.09.09.H41"
 PHONE = "0238 3 840 001"  #: of the province above it
@@ -252,3 +254,6 @@ def _tell(world: World) -> None:
             facts={"reason": "connection refused"},
         )
         save_alarm(connection, refusal, "rabbitmq", at=now)
+        # Without a request, a system with pending deliveries is disconnected after two minutes.
+        request = LastSystemActivity(at=now, door="rest")
+        save_last_requests(connection, dict.fromkeys(SYSTEMS, request))
