@@ -17,8 +17,9 @@ class ProblemError(AxisError):
 
     def __init__(self, problem: ProblemDetails) -> None:
         # The facts of the axis's own code are not transmitted, so its texts cannot be rebuilt.
+        texts = "client.refused" if problem.code or problem.hint else "client.unexplained"
         super().__init__(
-            status=problem.status, title=problem.title, hint=problem.hint, problem="client.refused"
+            status=problem.status, title=problem.title, hint=problem.hint, problem=texts
         )
         self.problem = problem
         if problem.code:
@@ -68,6 +69,6 @@ def get_message_and_hint(error: AxisError, lang: Lang) -> tuple[str, str]:
 
     For an error response, the texts that the server sent are used.
     """
-    if isinstance(error, ProblemError):
+    if isinstance(error, ProblemError) and (error.problem.code or error.problem.hint):
         return error.problem.title, error.problem.hint
     return error.refusal.text(lang), error.refusal.hint(lang)
