@@ -48,6 +48,7 @@ from typing import Any
 import pytest
 import sqlalchemy as sa
 from hypothesis import settings
+from hypothesis.internal.conjecture import providers
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.broker.management import parse_vhost
@@ -102,6 +103,8 @@ for _name in [name for name in os.environ if name.startswith("AXIS_")]:
 # The same examples in every run, and no limit on wall-clock time.
 settings.register_profile("seeded", derandomize=True, database=None, deadline=None)
 settings.load_profile("seeded")
+# Hypothesis would also draw the literals of all imported modules, which depend on earlier tests.
+pytest.MonkeyPatch().setattr(providers, "is_local_module_file", lambda _: False)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
