@@ -337,6 +337,7 @@ def test_no_field_of_the_agents_mailbox_is_costly(tmp_path, check):
         check(fields, at_least=20)
 
 
+@pytest.mark.slow
 def test_no_text_of_a_package_is_costly(check):
     """The gateway diagnoses refused packages, and a VXP link converts and identifies them."""
 

@@ -16,6 +16,7 @@ from tests.support.installation import Installation
 pytestmark = pytest.mark.system
 
 
+@pytest.mark.slow
 def test_packages_are_sent_received_and_traced_on_the_command_line(
     axis_on_postgresql: Installation,
 ) -> None:

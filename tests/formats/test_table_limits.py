@@ -60,6 +60,7 @@ def build_workbook(cells, length=1):
     return packed.getvalue()
 
 
+@pytest.mark.slow_after(4)
 @pytest.mark.parametrize(
     ("build", "code"),
     [
@@ -189,6 +190,7 @@ def measure(data):
     return time.process_time() - started
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", range(0, 120, 40))
 @pytest.mark.system
 def test_the_cost_of_a_table_grows_no_faster_than_its_size(first, monkeypatch):

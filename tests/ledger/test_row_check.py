@@ -16,7 +16,6 @@ from axis.ledger.merkle import build_tree_levels, compute_root_hash
 from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, check_ledger_rows, to_row_tuple
 from axis.ledger.tiles import LedgerTile
 from tests.support.ledger import entry
-from tests.support.markers import mark_later_seeds_slow
 
 SEALER = EntrySealer(b"k" * 32)
 OTHER = EntrySealer(b"o" * 32)
@@ -145,7 +144,8 @@ def tampered(
 
 
 @pytest.mark.system
-@pytest.mark.parametrize("seed", mark_later_seeds_slow(range(10), regular=2))
+@pytest.mark.slow_after(2)
+@pytest.mark.parametrize("seed", range(10))
 def test_10000_acts_of_tampering_are_found_and_every_row_is_named(seed: int) -> None:
     chosen = random.Random(seed)
     for _ in range(1_000):

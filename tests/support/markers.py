@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+
 import pytest
 
 from tests.support.quick_suite import is_quick
@@ -15,6 +17,7 @@ _FIXTURE_MARKERS = {
     "swift": ("s3",),
 }
 _SYSTEM_FOLDERS = ("tests/adapters/tools/", "tests/system/faults/", "tests/system/manual/")
+_REGULAR_CASES = pytest.StashKey[Counter[str]]()
 
 
 def mark_test(item: pytest.Function) -> None:
@@ -27,6 +30,11 @@ def mark_test(item: pytest.Function) -> None:
         # Tests with RabbitMQ use PostgreSQL by default, and repeat on SQLite among the slow tests.
         if "rabbitmq" in markers and item.callspec.params.get("engine") == "sqlite":
             markers.add("slow")
+    if "slow" not in markers and (limit := item.get_closest_marker("slow_after")):
+        counts = item.parent.stash.setdefault(_REGULAR_CASES, Counter())
+        counts[item.originalname] += 1
+        if counts[item.originalname] > limit.args[0]:
+            markers.add("slow")
     if "slow" in markers or item.nodeid.startswith(_SYSTEM_FOLDERS):
         markers.add("system")
     if item.nodeid.startswith("tests/system/deploy/"):
@@ -35,8 +43,3 @@ def mark_test(item: pytest.Function) -> None:
         markers.add("quick")
     for name in markers - given:
         item.add_marker(name)
-
-
-def mark_later_seeds_slow(seeds: range, *, regular: int) -> list:
-    """Return the parameters of a random test, of which every CI run tries only the first."""
-    return [*seeds[:regular], *(pytest.param(n, marks=pytest.mark.slow) for n in seeds[regular:])]

@@ -20,7 +20,6 @@ from pyhanko.sign import fields, signers
 from pyhanko.sign.validation.dss import DocumentSecurityStore
 
 from adapters.tools.signed_pdfs import sign_pdf
-from tests.support.markers import mark_later_seeds_slow
 from tests.support.pdf_authority import Authority
 
 pytestmark = pytest.mark.skipif(not shutil.which("pdftoppm"), reason="needs poppler-utils")
@@ -293,7 +292,8 @@ def authority(tmp_path_factory):
     return made
 
 
-@pytest.mark.parametrize("seed", mark_later_seeds_slow(range(FIRST, LAST + 1), regular=3))
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
 @pytest.mark.system
 def test_the_verdict_agrees_with_the_rendered_pages(authority, seed):
     rng = random.Random(seed)

@@ -130,6 +130,7 @@ def documents(draw: st.DrawFn) -> bytes:
     return (start + element(0, {"": ""}) + chance.choice(["", "\n "])).encode()
 
 
+@pytest.mark.slow
 @settings(max_examples=400, suppress_health_check=[HealthCheck.too_slow], deadline=None)
 @given(documents())
 def test_our_tokens_give_the_canonical_form_of_libxml2(body: bytes) -> None:

@@ -159,6 +159,7 @@ def test_an_office_that_is_removed_and_added_again_registers_the_update(world, r
     assert ("received", "03") in read_axis(world, sent)
 
 
+@pytest.mark.slow
 def test_a_successors_copies_are_new_arrivals_and_a_recall_applies_to_all(world, tmp_path):
     office = open_office(tmp_path / "khac", world, H14, "khac")
     letter = document(to=(H41, H14))

@@ -106,6 +106,7 @@ def test_the_released_function_still_says_whether_keys_were_restored(agent, tmp_
     assert restore_backup(save(agent.places.home), places) is False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.slow), 2])
 def test_a_restore_brings_back_what_happened_later_and_sends_nothing_again(world, receiver, seed):
     chance, count, unfinished = random.Random(seed), 0, []
@@ -159,6 +160,7 @@ def test_a_later_outgoing_letter_returns_with_its_statuses_and_is_not_sent_again
     assert len(sender.names("sent")) == 1
 
 
+@pytest.mark.slow
 def test_a_status_that_was_unsigned_in_the_backup_is_sent_once(world, receiver):
     submit(world, sign(world, document()))
     exchanges.receive(receiver, 1)

@@ -18,6 +18,7 @@ from tests.support.paths import CHECKOUT
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the service is for Linux")
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_the_agent_completes_a_submitted_enrollment_and_sends(world, config, tmp_path):
     home, bundle = tmp_path / "xa", bundle_of(world, config, tmp_path).read_bytes()

@@ -25,6 +25,7 @@ def kill_at(point: str, home: Path) -> None:
         assert Fork(*words).wait() == -SIGKILL
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("point", SENDING)
 def test_an_agent_killed_while_it_sends_sends_once(sender: Office, point: str) -> None:
     large = os.urandom(300_000)
@@ -46,6 +47,7 @@ def test_an_agent_killed_while_it_sends_sends_once(sender: Office, point: str) -
     sender.send(until=lambda: not any((sender.home / ".agent/making").iterdir()))
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("point", TAKING)
 def test_an_agent_killed_while_it_takes_shows_once(
     sender: Office, receiver: Office, point: str

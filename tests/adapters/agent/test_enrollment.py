@@ -258,6 +258,7 @@ def test_a_bundle_is_for_an_office_that_exists(world: Running) -> None:
     assert caught.value.code == "office.unknown"
 
 
+@pytest.mark.slow
 def test_an_agent_runs_as_a_process_and_ends_when_it_is_told(
     world: Running, tmp_path: Path
 ) -> None:

@@ -62,6 +62,7 @@ def try_full_disk(source: Path, disk: Path) -> None:
     office.send(until=lambda: bool(office.names("sent")) and not office.names("outbox"))
 
 
+@pytest.mark.slow
 def test_commands_report_a_full_disk_and_the_agent_recovers(sender: Office, tmp_path: Path) -> None:
     disk = tmp_path / "disk"
     disk.mkdir()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from axis.envelope.writer import encode_package
 from tests.support.agent import FORM, Office, is_done, jobs
 from tests.support.documents import G22, H41, document, package
@@ -75,6 +77,7 @@ def test_what_cannot_pass_is_rejected_with_reasons_in_vietnamese(sender: Office)
     assert not sender.names("sent")
 
 
+@pytest.mark.slow
 def test_a_large_file_travels_apart_and_arrives_whole(sender: Office, receiver: Office) -> None:
     import os
 

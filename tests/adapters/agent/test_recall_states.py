@@ -165,16 +165,16 @@ class History:
                 assert self.read_mailbox() == self.read_axis(), " ".join(self.steps)
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_known_histories_have_one_recall_state(world, receiver):
     for number, steps in enumerate(KNOWN_HISTORIES, 1):
         History(world, receiver, number).run(steps.split())
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.system
-@pytest.mark.parametrize(
-    "seed", [0, 1, *(pytest.param(n, marks=pytest.mark.slow) for n in range(2, 25))]
-)
+@pytest.mark.parametrize("seed", range(25))
 def test_random_histories_have_one_recall_state(world, receiver, seed):
     chance = Random(seed)
     History(world, receiver, 1).run(["fetch"] * (seed % 4 > 0) + chance.choices(STEPS, k=10))

@@ -229,6 +229,7 @@ def test_a_package_that_cannot_be_resubmitted_is_reported_to_the_clerk_and_the_o
     assert read_outgoing(sender) == [["failed"]] * 2 + [["moving"]] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", ["axis first", "mailbox first", "backup after the gap"])
 def test_a_period_that_both_the_mailbox_and_the_axis_have_lost_is_reported(
     world: RestorableAxis, sender: Office, order: str
@@ -260,6 +261,7 @@ def test_a_period_that_both_the_mailbox_and_the_axis_have_lost_is_reported(
         assert "agent.restored-gap" not in list_problems(clerk)
 
 
+@pytest.mark.slow
 def test_a_lost_status_is_not_called_a_document(
     world: RestorableAxis, sender: Office, receiver: Office
 ) -> None:

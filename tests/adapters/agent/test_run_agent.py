@@ -25,6 +25,7 @@ sys.exit(0 if was_running else 1)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_the_agent_stops_while_the_axis_hangs(sender: Office) -> None:
     settings: Path = sender.home / "agent.toml"

@@ -104,6 +104,7 @@ def test_other_and_damaged_files_get_a_report(tmp_path, name, content, status, f
     assert (report.status, report.finding) == (status, finding)
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_a_large_pdf_is_not_loaded_into_memory(tmp_path):
     with (tmp_path / "a.pdf").open("wb") as file:

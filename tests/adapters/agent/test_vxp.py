@@ -94,6 +94,7 @@ def assign(world: Running, system: str, code: str) -> None:
     )
 
 
+@pytest.mark.slow
 async def test_an_old_eoffice_becomes_a_signing_one(tmp_path: Path, own_world: Running) -> None:
     sender = open_beside(tmp_path / "vpcp", own_world, G22, "vpcp")
     receiver = open_beside(tmp_path / "nghean", own_world, H41, "nghean", short_ids=True)
@@ -207,6 +208,7 @@ async def test_what_was_put_right_passes_when_the_same_file_comes_again(
     assert own_world.axis.count("package", "accepted") == 1
 
 
+@pytest.mark.slow
 async def test_a_copy_that_is_refused_leaves_the_other_its_bytes(
     tmp_path: Path, own_world: Running
 ) -> None:
@@ -285,6 +287,7 @@ async def replay(client: JavaClient, captures: list[dict[str, Any]]) -> list[tup
     return answers
 
 
+@pytest.mark.slow
 async def test_what_was_answered_survives_a_power_cut_and_a_line_that_is_away(
     tmp_path: Path, own_world: Running
 ) -> None:

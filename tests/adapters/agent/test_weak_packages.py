@@ -158,6 +158,7 @@ def make_strict(office: Office) -> None:
     settings.write_text(f"weak = []\n{settings.read_text()}")
 
 
+@pytest.mark.slow
 async def test_a_refused_national_letter_is_the_operators_duty_and_can_be_delivered_again(
     province, tmp_path
 ):

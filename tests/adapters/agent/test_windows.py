@@ -40,6 +40,7 @@ NAMES = (
 )
 
 
+@pytest.mark.slow
 def test_an_agent_enrols_receives_and_sends(world: Running, config: Path, tmp_path: Path) -> None:
     home, bundle = tmp_path / "Trục liên thông", bundle_of(world, config, tmp_path)
     environment = {k: v for k, v in os.environ.items() if not k.startswith("AXIS_")}

@@ -370,6 +370,7 @@ async def test_a_bug_that_a_message_meets_affects_no_other_message(
         assert hub.get_outbox("khac") is outbox  # the session has not been restarted
 
 
+@pytest.mark.slow
 async def test_odd_properties_affect_only_their_own_message(door: Door):
     signed = door.axis.sign(G22, package(document()))
     digest = sha256(signed).hexdigest().encode()
@@ -566,6 +567,7 @@ async def test_what_others_put_into_a_systems_queue_is_not_in_its_name(door: Doo
     assert door.axis.count("package") == 0
 
 
+@pytest.mark.slow
 async def test_a_system_without_an_account_keeps_nobody_else_waiting(
     door: Door, caplog: pytest.LogCaptureFixture
 ):

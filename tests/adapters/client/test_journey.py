@@ -56,6 +56,7 @@ def test_a_document_goes_and_its_status_comes_back(world: Running) -> None:
         assert (known.recipients[0].state, known.recipients[0].status_code) == ("confirmed", "01")
 
 
+@pytest.mark.slow
 def test_a_successor_reports_by_its_own_code_or_by_the_one_in_the_document(world: Running) -> None:
     merge(world.axis)  # H41 into H14
     signer = world.axis.signers[H14]

@@ -214,6 +214,7 @@ def test_the_javascript_client_does_all_that_its_page_says(
         journey(world, busy, tmp_path, ["node", "bad-days.mjs"], line)
 
 
+@pytest.mark.slow
 def test_the_php_client_does_all_that_its_page_says(
     world: Running, busy: str, tmp_path: Path
 ) -> None:
@@ -226,6 +227,7 @@ def test_the_php_client_does_all_that_its_page_says(
         journey(world, busy, tmp_path, ["php", "bad-days.php"], line)
 
 
+@pytest.mark.slow
 def test_the_dotnet_client_does_all_that_its_page_says(
     world: Running, busy: str, tmp_path: Path
 ) -> None:

@@ -93,6 +93,7 @@ async def test_a_client_stops_a_restored_axis_and_repairs_the_gap_as_its_guide_s
         assert memory.checkpoint(origin) == held
 
 
+@pytest.mark.slow
 async def test_the_guides_repair_large_files_statuses_and_content_and_report_nothing_twice(
     world: RestorableAxis, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -136,6 +136,7 @@ def test_where_a_document_is_and_why_a_commune_has_not_got_it(visitor: Visitor) 
     assert "c2sp.org/tlog-proof" in download.value.path().read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 def test_a_number_that_one_document_has_leads_straight_to_it(visitor: Visitor) -> None:
     page = visitor.go("/search?q=7817/VPCP-TTĐT")
     visitor.sign_in("hoa")
@@ -148,6 +149,7 @@ def test_a_number_that_one_document_has_leads_straight_to_it(visitor: Visitor) -
     expect(page.get_by_role("heading", name="Lịch sử xử lý và bằng chứng")).to_be_visible()
 
 
+@pytest.mark.slow
 def test_one_cause_leads_to_its_contacts_and_an_action(visitor: Visitor) -> None:
     page = visitor.go("/")
     visitor.sign_in("hoa")
@@ -163,6 +165,7 @@ def test_one_cause_leads_to_its_contacts_and_an_action(visitor: Visitor) -> None
     expect(page.get_by_role("status")).to_contain_text("lượt chuyển phát")
 
 
+@pytest.mark.slow
 def test_the_wall_screen_renews_itself_and_says_when_it_cannot(visitor: Visitor) -> None:
     page = visitor.page
     page.clock.install()
@@ -178,6 +181,7 @@ def test_the_wall_screen_renews_itself_and_says_when_it_cannot(visitor: Visitor)
     visitor.errors.clear()
 
 
+@pytest.mark.slow
 def test_the_wall_fits_its_screen_and_the_menu_fits_a_telephone(visitor: Visitor) -> None:
     visitor.go("/wall")
     page = visitor.sign_in("hoa")
@@ -211,6 +215,7 @@ def test_hostile_subjects_are_text(visitor: Visitor) -> None:
     visitor.errors.clear()
 
 
+@pytest.mark.slow
 def test_an_operator_acts_in_bulk_with_a_preview_and_a_reason(visitor: Visitor) -> None:
     page = visitor.go("/stuck?state=routed&office=" + H14)
     visitor.sign_in("hoa")
@@ -242,6 +247,7 @@ def test_an_operator_acts_in_bulk_with_a_preview_and_a_reason(visitor: Visitor) 
     assert visitor.world.deliveries("script")[H14].state is DeliveryState.ROUTED
 
 
+@pytest.mark.slow
 def test_a_recipient_that_is_edited_after_the_preview_is_previewed_again(visitor: Visitor) -> None:
     page = visitor.go(f"/stuck/preview?office={H14}&act=redirect&to={UNCONNECTED}")
     visitor.sign_in("hoa")
@@ -253,6 +259,7 @@ def test_a_recipient_that_is_edited_after_the_preview_is_previewed_again(visitor
     assert visitor.world.deliveries("script")[H14].state is DeliveryState.ROUTED
 
 
+@pytest.mark.slow
 def test_the_slider_goes_through_the_days_of_an_office(visitor: Visitor) -> None:
     page = visitor.go("/offices/28.22.H17")
     visitor.sign_in("hoa")
@@ -326,6 +333,7 @@ def sign_in_beside(visitor: Visitor, name: str) -> None:
     visitor.page = waiting
 
 
+@pytest.mark.slow
 def test_a_form_keeps_its_input_and_file_for_the_same_user_only(visitor: Visitor) -> None:
     world, page = visitor.world, visitor.go("/admin/file/block")
     for name in ("thu", "trang"):
@@ -379,6 +387,7 @@ def test_a_secret_does_not_outlast_the_session(visitor: Visitor) -> None:
     expect(page.locator("#field-why")).to_have_value("công văn 12")
 
 
+@pytest.mark.slow
 def test_a_download_shows_its_progress_and_leaves_the_page_usable(visitor: Visitor) -> None:
     visitor.sign_in("lan")
     page = visitor.go("/downloads")

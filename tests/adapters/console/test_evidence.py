@@ -130,6 +130,7 @@ def test_the_console_and_the_commands_show_the_same_fingerprint(
     assert refused.exception.code == "signature.verifiers-disagree"
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_a_large_package_is_never_held_in_memory(
     case: Case, console: AdminConsole, tmp_path: Path

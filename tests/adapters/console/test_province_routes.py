@@ -113,13 +113,18 @@ def test_a_national_account_sees_the_values_that_must_not_leak(
 
 
 @pytest.mark.system
+@pytest.mark.parametrize("is_exhaustive", [False, pytest.param(True, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
     "route",
     [route for route in PROTECTED_ROUTES if route.is_scoped and "GET" in route.methods],
     ids=lambda route: route.path,
 )
 def test_a_page_shows_nothing_of_another_province(
-    troubles: Troubles, foreign: list[str], read_fields: set[str], route: PageRoute
+    troubles: Troubles,
+    foreign: list[str],
+    read_fields: set[str],
+    route: PageRoute,
+    is_exhaustive: bool,
 ) -> None:
     users, required = list_users(troubles, route), REQUIRED_FIELDS.get(route.path, {})
     own = [*list_identifiers(troubles, "outgoing", H41), str(troubles.packages["circular"])]
@@ -144,6 +149,7 @@ def test_a_page_shows_nothing_of_another_province(
         request(user, path, by=by)
     for name in sorted(read_fields):
         # A field that accepts neither a code nor an id is a date, a number or a choice.
-        if any(request(user, path, **{name: value}).status != 400 for value in foreign[:2]):
+        statuses = {request(user, path, **{name: value}).status for value in foreign[:2]}
+        if is_exhaustive and statuses != {400}:
             for value in foreign[2:]:
                 request(user, path, **{name: value})

@@ -78,6 +78,7 @@ async def test_no_number_of_unfinished_requests_holds_up_another_system(seed):
     assert {each.code for each in results if isinstance(each, AxisError)} == {"http.too-many"}
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("route", ["compose", "header", "files/1", "refusal", "vxp", "offices"])
 async def test_a_system_that_floods_a_route_delays_only_itself(gateway, monkeypatch, route):
     count, flooder, other = 2 * WORKING, gateway.of("vpcp"), gateway.of("khac")

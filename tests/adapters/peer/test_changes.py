@@ -57,6 +57,7 @@ def open_at_province(nation):
     return nation.count("delivery", f"system_id = '{PROVINCE}' and state in ('routed', 'fetched')")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("to", [(H14,), (H14, H41)])
 def test_added_office_gets_the_document_although_its_axis_never_had_it(pair, to):
     nation, province = pair
@@ -72,6 +73,7 @@ def test_added_office_gets_the_document_although_its_axis_never_had_it(pair, to)
     assert refusals(nation) == []
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("to", [(H14,), (H14, H41)])
 def test_both_axes_give_an_added_office_the_same_version(pair, to):
     nation, province = pair
@@ -90,6 +92,7 @@ def test_both_axes_give_an_added_office_the_same_version(pair, to):
     assert delivery(nation, first, G17).state is DeliveryState.CONFIRMED
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("has_it", [False, True])
 def test_removed_office_at_another_axis_is_asked_or_gets_nothing(pair, has_it):
     nation, province = pair
@@ -121,6 +124,7 @@ def take_back(nation, about):
     return send(nation, nation.installation.sign(G22, request))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ask", [recall, take_back])
 def test_recall_of_the_original_stops_all_versions_for_an_added_office(pair, ask):
     nation, province = pair
@@ -133,6 +137,7 @@ def test_recall_of_the_original_stops_all_versions_for_an_added_office(pair, ask
     assert outcomes(nation, asked) == ["stopped"] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ask", [recall, take_back])
 def test_added_office_answers_a_recall_of_the_original(pair, ask):
     nation, province = pair
@@ -146,6 +151,7 @@ def test_added_office_answers_a_recall_of_the_original(pair, ask):
     assert outcomes(nation, asked) == ["agreed"] * 2
 
 
+@pytest.mark.slow
 def test_replacement_follows_the_document_to_an_added_office(pair):
     nation, province = pair
     add_office_at_province(nation)
@@ -167,6 +173,7 @@ def test_redirection_to_an_office_at_another_axis_is_refused(pair):
     assert delivery(nation, sent, H14).state is DeliveryState.ROUTED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_polled", [False, True])
 def test_office_that_the_other_operator_chose_reports_to_the_sender(pair, is_polled):
     nation, province = pair
@@ -189,6 +196,7 @@ def test_office_that_the_other_operator_chose_reports_to_the_sender(pair, is_pol
     assert (holder.state, holder.status_code) == (DeliveryState.CONFIRMED, "03")
 
 
+@pytest.mark.slow
 def test_office_that_has_moved_to_the_other_axis_finishes_and_returns_earlier_documents(pair):
     nation, province = pair
     sent = send(nation, letter(nation, to=(H14,)))

@@ -4,6 +4,8 @@ import asyncio
 import json
 from datetime import UTC, datetime
 
+import pytest
+
 from axis.delivery.national.records import ListedItem
 from axis.errors import AxisError
 from axis.services.peers.links import hold_link_lock, record_link_status
@@ -60,6 +62,7 @@ async def test_all_readers_agree_on_the_connection(province):
         await readers.expect("link-down", "doctor.peer-down", tasks="peer-down")
 
 
+@pytest.mark.slow
 async def test_all_readers_agree_on_the_traffic(province):
     readers, engine = await asyncio.to_thread(Readers, province), province.axis.engine
     nation, answer = province.nation, province.nation.answer

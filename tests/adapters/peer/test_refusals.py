@@ -51,6 +51,7 @@ def send_again_now(axis: Axis) -> None:
         connection.execute(sa.text("update peer_refusal set again_at = refused_at"))
 
 
+@pytest.mark.slow
 def test_a_404_that_is_not_an_axis_ends_nothing(pair: tuple[Axis, Axis]) -> None:
     nation, province = pair
     sent = send(nation, letter(nation))
@@ -72,6 +73,7 @@ def test_a_404_that_is_not_an_axis_ends_nothing(pair: tuple[Axis, Axis]) -> None
     assert delivery(nation, sent).state is DeliveryState.CONFIRMED
 
 
+@pytest.mark.slow
 def test_what_the_other_axis_has_lost_is_sent_again(pair: tuple[Axis, Axis]) -> None:
     nation, province = pair
     paper = letter(nation)
@@ -92,6 +94,7 @@ def test_what_the_other_axis_has_lost_is_sent_again(pair: tuple[Axis, Axis]) -> 
     assert delivery(nation, sent).state is DeliveryState.CONFIRMED
 
 
+@pytest.mark.slow
 def test_a_package_too_large_there_is_refused_and_hinders_no_other(axes: tuple[Axis, Axis]) -> None:
     nation, province = axes
     settings = province.installation.settings
@@ -135,6 +138,7 @@ def test_what_a_person_can_put_right_there_waits_with_its_reason(pair: tuple[Axi
     assert outcomes(nation, sent) == ["stopped"]
 
 
+@pytest.mark.slow
 def test_what_was_put_right_there_is_delivered(pair: tuple[Axis, Axis]) -> None:
     nation, province = pair
     assign(province, "vpcp", G22)
@@ -151,6 +155,7 @@ def test_what_was_put_right_there_is_delivered(pair: tuple[Axis, Axis]) -> None:
     assert delivery(nation, sent).state is DeliveryState.CONFIRMED
 
 
+@pytest.mark.slow
 def test_a_recall_that_stops_the_document_there_stops_it_here(pair: tuple[Axis, Axis]) -> None:
     nation, province = pair
     sent = send(nation, letter(nation))
@@ -192,6 +197,7 @@ def test_a_package_whose_bytes_are_gone_hinders_no_other(pair: tuple[Axis, Axis]
     assert refusals(nation) == ["body.missing"]
 
 
+@pytest.mark.slow
 def test_an_office_that_neither_axis_takes_for_its_own_waits(pair: tuple[Axis, Axis]) -> None:
     nation, province = pair
     assign(nation, PROVINCE, H14)
@@ -209,6 +215,7 @@ def test_an_office_that_neither_axis_takes_for_its_own_waits(pair: tuple[Axis, A
     assert refused.code == "peer.not-delivered-there"
 
 
+@pytest.mark.slow
 def test_a_retry_reaches_an_office_that_was_added_and_reopens_nothing(
     pair: tuple[Axis, Axis],
 ) -> None:
@@ -231,6 +238,7 @@ def test_a_retry_reaches_an_office_that_was_added_and_reopens_nothing(
     assert delivery(nation, sent, H14).state is DeliveryState.CONFIRMED
 
 
+@pytest.mark.slow
 def test_a_package_without_a_verdict_is_sent_again_later(
     axes: tuple[Axis, Axis], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -51,6 +51,7 @@ def test_a_document_goes_over_unchanged_and_both_ledgers_cite_each_other(
     assert facts(accepted)["relayed"] == f"truc.gov.vn/log/{year} {submitted.entry_id}"
 
 
+@pytest.mark.slow
 def test_statuses_come_back_over_the_other_link(pair: tuple[Axis, Axis]) -> None:
     nation, province = pair
     sent = send(nation, letter(nation))

@@ -37,6 +37,7 @@ async def run_link(province, *, as_process):
         await process.wait()
 
 
+@pytest.mark.slow
 @pytest.mark.system
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("count", [20, pytest.param(1000, marks=pytest.mark.slow)])

@@ -133,6 +133,7 @@ def update(about, to, kind, office):
     return change(about, BusinessType.UPDATE, to, sender=about.sender.organ_id, **flags)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "here", [True, pytest.param(False, marks=pytest.mark.slow)], ids=["here", "back"]
 )
@@ -445,6 +446,7 @@ async def test_a_national_recall_needs_no_answer_here_from_an_office_that_has_mo
     assert await scene.province.read_rows("stuck", "--requests") == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_agreed", [False, True])
 async def test_an_upload_for_others_is_followed_by_the_recall_again(scene, has_agreed):
     commune = "28.22.H17"
@@ -507,6 +509,7 @@ async def test_the_commands_show_the_recipients_from_before_a_move(scene):
         assert "This describes a recall" in await read(command, str(sent.id))
 
 
+@pytest.mark.slow
 async def test_a_move_keeps_a_status_and_the_recall_that_awaits_an_answer(scene):
     scene.move(here=False)
     sent = await scene.send(package(letter := document(1, sender=H41, to=(H14, G22))), H41)
@@ -521,6 +524,7 @@ async def test_a_move_keeps_a_status_and_the_recall_that_awaits_an_answer(scene)
     assert scene.collect() == {"1": 1, "99": 1}
 
 
+@pytest.mark.slow
 async def test_an_added_outside_office_that_gives_back_its_only_version_is_recalled(scene):
     sent = await scene.send(package(letter := document(1, sender=H41, to=(G22,))), H41)
     added = (ReceiverChange(organ_id=G17, receiver_type=ReceiverType.ADDED),)

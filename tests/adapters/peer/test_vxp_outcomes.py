@@ -88,6 +88,7 @@ async def assert_outcome(province, sent, address, cause, *, word, stuck_on=None)
         ]
 
 
+@pytest.mark.slow
 @with_other_settings
 async def test_a_letter_passes_an_outage_and_a_refusal_and_arrives_once(province):
     nation, letter = province.nation, document(1, sender=H41, to=(G22, H14))
@@ -161,6 +162,7 @@ async def test_a_refused_letter_is_recalled_here_or_released_at_once(province):
     assert not [copy for copy in nation.select(to=G22) if copy.number.startswith("1/")]
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize(
     ("status_code", "body", "cause"),
     [
@@ -297,6 +299,7 @@ async def test_an_office_that_gets_a_recalled_letter_anyway_gets_the_recall_afte
     assert (await read_recipient(province, sent, G17))["reception"] == "recalled"
 
 
+@pytest.mark.slow
 async def test_the_furthest_national_status_counts_in_any_order(province):
     nation, orders = province.nation, list(itertools.permutations(("01", "02", "04", "06"), 2))
     letters = [document(n, sender=H41, to=(G22,)) for n in range(1, len(orders) + 1)]
@@ -315,6 +318,7 @@ async def test_the_furthest_national_status_counts_in_any_order(province):
     assert (state["reception"], state["status_code"]) == ("received", "06")
 
 
+@pytest.mark.slow
 @with_other_settings
 @pytest.mark.parametrize("is_status_first", [True, False])
 async def test_an_added_office_with_only_the_update_does_not_have_the_letter(

@@ -114,6 +114,7 @@ async def test_the_portal_ends_with_every_final_state_and_step(axis, portal, con
     } == states
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_cancelled", [True, False])
 async def test_a_corrected_dossier_arrives_with_its_steps(axis, portal, connect, is_cancelled):
     refusal = {"error_code": "-5"}
@@ -148,6 +149,7 @@ async def test_a_bad_dossier_does_not_affect_the_others_of_its_batch(axis, porta
         await wait_until(lambda: portal.list_history()[ONE] == [("False", "2"), ("steps", "4")])
 
 
+@pytest.mark.slow
 async def test_a_destination_that_is_down_delays_no_other(axis, portal, connect):
     configure(axis, destinations=(DSTCODE, DSTCODE + "2"))
     async with axis.running(), connect(axis) as (_, province, other), forwarding(axis):
@@ -164,6 +166,7 @@ async def test_a_destination_that_is_down_delays_no_other(axis, portal, connect)
         await wait_until(lambda: portal.dossiers == {ONE, code_of(1, "khac")})
 
 
+@pytest.mark.slow
 async def test_both_kinds_of_client_synchronize_across_an_outage(axis, portal, connect):
     total = 8
 
@@ -214,6 +217,7 @@ async def test_a_call_is_forwarded_unchanged_except_for_its_session(axis, portal
     assert portal.list_history()[TWO] == [("True", "2")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failure", [500, {"error_code": "-5", "message": f"Sai tên {CITIZEN}"}])
 async def test_a_failing_call_holds_back_only_its_own_dossier(axis, portal, connect, failure):
     portal.intercept = lambda call: failure if call["data"][0].get("TrangThaiHoSo") == "3" else None
@@ -233,6 +237,7 @@ async def test_a_failing_call_holds_back_only_its_own_dossier(axis, portal, conn
     assert portal.list_history()[ONE] == [("False", "3"), ("steps", "4")]
 
 
+@pytest.mark.slow
 async def test_a_call_is_given_up_only_if_the_portal_accepts_others(axis, portal, connect, caplog):
     refusal = {"error_code": "-5", "message": f"Sai tên {CITIZEN}"}
     portal.intercept = lambda call: refusal if call["data"][0]["MaHoSo"] == ONE else None

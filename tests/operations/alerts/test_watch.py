@@ -185,6 +185,7 @@ def installation(
         )
 
 
+@pytest.mark.slow_after(4)
 @pytest.mark.parametrize("has_found_another", [False, True])
 @pytest.mark.parametrize(
     "error", [DatabaseUnavailableError.code, BusUnavailableError.code, "a bug"]

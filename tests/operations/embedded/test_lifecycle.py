@@ -201,6 +201,7 @@ def test_a_folder_has_one_server_and_a_second_holder_may_join_it(own_postgresql:
     assert not PrivatePostgreSQL(second.folder).join()
 
 
+@pytest.mark.slow
 def test_a_server_that_cannot_start_shows_its_own_log(tmp_path: Path):
     folder = tmp_path / "rabbitmq"
     (folder / "conf.d").mkdir(parents=True)

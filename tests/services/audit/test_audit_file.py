@@ -32,7 +32,6 @@ from tests.support.audit_files import PERIOD, START, SUBJECT, WHY, count_totals,
 from tests.support.batch_axis import BUILDING, UNCONNECTED
 from tests.support.documents import G22, H14, H41
 from tests.support.ledger import entry, sealed
-from tests.support.markers import mark_later_seeds_slow
 
 at = datetime.fromisoformat
 TABLES = ("steps", "documents", "changes", "access")
@@ -65,7 +64,8 @@ def is_selected(history, entry, option, code):
     return {"--sender": sent, "--recipient": received, "--office": sent or received}[option]
 
 
-@pytest.mark.parametrize("seed", mark_later_seeds_slow(range(12), regular=6))
+@pytest.mark.slow_after(2)
+@pytest.mark.parametrize("seed", range(12))
 def test_the_rows_of_a_selection_equal_an_independent_list(history, seed):
     chance = random.Random(seed)
     history.act(at=START + timedelta(days=chance.uniform(0, 9)))

@@ -326,6 +326,7 @@ def test_the_page_checks_the_receipts_even_if_the_ledger_key_signed_it(
         assert path in reader.page.inner_text("#verdict")
 
 
+@pytest.mark.slow
 def test_the_selected_container_must_have_exactly_the_original_files(
     reader: Reader, case: Case, container: bytes, html: bytes, monkeypatch: pytest.MonkeyPatch
 ) -> None:

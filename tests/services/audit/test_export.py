@@ -291,6 +291,7 @@ def test_a_period_of_last_year_is_read_from_the_ledger_of_that_year(
     assert "2027" in make(filled, settings, tmp_path / "new", "csv", end=date.max).origin
 
 
+@pytest.mark.slow
 def test_the_commands_read_the_logs_of_a_period_after_new_year(
     filled: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -214,6 +214,7 @@ def test_one_changed_byte_turns_every_verdict(desk: Console, tools: Path) -> Non
         assert desk.run(line).returncode == 1, line
 
 
+@pytest.mark.slow
 def test_after_yesterdays_backup_the_operator_reads_what_the_page_says(
     desk: Console, tools: Path
 ) -> None:

@@ -182,6 +182,7 @@ def compute_root(leaves):
     ).digest()
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("seed", range(4))
 def test_no_log_gets_a_second_history_and_every_loss_is_in_a_gap(machine, witness, seed):
     dice, backups, leaves, notes = random.Random(seed), [], {}, set()

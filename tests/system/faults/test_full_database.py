@@ -131,6 +131,7 @@ def verdicts(axis: Installation, tickets: list) -> int:
     return sum(record is not None and record.accepted for record in records)
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(240)
 async def test_a_full_database_disk_loses_nothing_and_the_axis_recovers_by_itself(
     tmp_path: Path,

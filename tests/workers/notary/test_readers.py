@@ -131,6 +131,7 @@ def cosigned(sqlite_engine: sa.Engine, tmp_path: Path) -> Log:
     return log
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("size", [1, 255, 256, 257, 700])
 def test_go_reads_every_entry_and_every_growth_of_our_log(
     sqlite_engine: sa.Engine, tmp_path: Path, go: Path, size: int
@@ -171,6 +172,7 @@ def test_go_verifies_a_receipt_with_its_witness(
     assert run(go, file, cosigned.key).returncode == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("index", [0, 255, 256, 699])
 def test_what_verifies_the_provenance_of_npm_packages_verifies_a_receipt(
     cosigned: Log, node: list[str], tmp_path: Path, index: int

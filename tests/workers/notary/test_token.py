@@ -119,6 +119,7 @@ def test_checkpoints_signed_in_a_token_are_verified_like_any_other(
     assert verified.returncode == 0, verified.stderr
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("flaw", "code"),
     [

@@ -82,6 +82,7 @@ async def test_a_system_is_told_of_what_waits_and_verifies_it_by_the_page(pushed
     assert (shown["waiting"], shown["told"], shown["key_id"]) == (0, 3, key_id)
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("way", ["500", "die", "hang", "redirect", "404"])
 async def test_an_endpoint_that_fails_is_told_later(pushed: Pushed, way: str) -> None:
     pushed.set(timeout_s=1)

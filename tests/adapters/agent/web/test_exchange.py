@@ -113,6 +113,7 @@ def test_the_recipient_reads_the_text_that_was_sent_in_any_way(clerks, world):
     assert all(text in note.read_text("utf-8") for text in ("thö nghiÖm", "thử nghiệm"))
 
 
+@pytest.mark.slow
 def test_a_misdated_document_can_be_recalled(clerks):
     sender, _ = clerks
     options = ["--from", G22, "--to", H41, "--number=1/CV", "--subject=A", "--signer=B"]
@@ -170,6 +171,7 @@ def test_the_folders_and_the_pages_show_the_same_state(clerks):
     assert sum(row[0] == "15/BC-UBND" for row in download_register(sender, "outgoing")) == 1
 
 
+@pytest.mark.slow
 def test_a_document_with_only_the_required_elements_is_registered_and_answered(clerks):
     sender, receiver = clerks
     drop(sender, "bare.edxml", bare_document_bytes(G22, H41))
@@ -182,6 +184,7 @@ def test_a_document_with_only_the_required_elements_is_registered_and_answered(c
     assert (41,) in [row[1:2] for row in download_register(receiver, "incoming")]
 
 
+@pytest.mark.slow
 def test_a_returned_document_comes_first_until_it_is_handled(clerks):
     sender, receiver = clerks
     returned = sender.send(recipients=H41)
@@ -200,6 +203,7 @@ def test_a_returned_document_comes_first_until_it_is_handled(clerks):
     assert again.xpath("//input[@name='sign']/@value") == ["17/BC-UBND"]
 
 
+@pytest.mark.slow
 def test_changes_show_their_outcome_at_each_recipient(clerks):
     sender, receiver = clerks
     original = sender.send(recipients=f"{H41} {UNSERVED}", issued_on="2026-01-05")
@@ -244,6 +248,7 @@ def test_a_replacement_is_answered_and_registered(clerks):
     assert receiver.states(incoming) == ["unregistered"]
 
 
+@pytest.mark.slow
 def test_a_recall_by_status_13_can_be_answered(clerks):
     sender, receiver = clerks
     original = sender.send(recipients=H41, issued_on="2026-01-05")
@@ -260,6 +265,7 @@ def test_a_recall_by_status_13_can_be_answered(clerks):
     sender.wait_for_state(original, "recalled")
 
 
+@pytest.mark.slow
 def test_documents_queue_up_during_an_outage_and_are_sent_once(tmp_path, sqlite_engine, amqp_url):
     (tmp_path / "axis").mkdir()
     axis = build(tmp_path / "axis", sqlite_engine, amqp_url, now=datetime.now(UTC))
@@ -307,6 +313,7 @@ def test_statuses_keep_their_order_when_one_is_retried(sender, receiver):
     ]
 
 
+@pytest.mark.slow
 def test_documents_from_before_the_registers_are_listed(world, tmp_path):
     sender = open_office(tmp_path / "vpcp", world, G22, "vpcp", **QUICK)
     receiver = open_office(tmp_path / "nghean", world, H41, "nghean", **QUICK)

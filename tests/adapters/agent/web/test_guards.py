@@ -167,6 +167,7 @@ def test_only_the_reviewed_draft_is_sent(agent, clerk):
         assert spool.find(SendJob, preview.url.path.split("/")[2]) is None
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_a_large_attachment_is_never_held_in_memory(clerk):
     chunk, count, received = bytes(range(1, 256)) * 4096, 96, 0

@@ -193,6 +193,7 @@ def test_the_work_lists_follow_the_work(agent, clerk):
     assert parse(clerk.post(f"{urgent}/forward")).xpath("//@data-name") == ["a.pdf"]
 
 
+@pytest.mark.slow
 def test_a_backup_restores_the_mailbox_in_a_new_folder(agent, clerk, tmp_path):
     def run(*words):
         result = call(None, "agent", *map(str, words))

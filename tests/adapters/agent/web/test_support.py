@@ -199,6 +199,7 @@ def test_a_proxy_takes_effect_at_once_and_its_password_stays_private(world, tmp_
     assert (OfficeAgent(home).settings, list(home.glob("keys/proxy*"))) == (before, [])
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_another_key_is_used_only_after_approval_and_can_be_undone(
     world, config: Path, fresh, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

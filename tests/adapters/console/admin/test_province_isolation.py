@@ -10,7 +10,6 @@ import pytest
 from adapters.console.admin.index import ADMIN_FORMS
 from axis.trust.effects import ChangeEffect
 from tests.support import two_provinces as two
-from tests.support.markers import mark_later_seeds_slow
 from tests.support.random_admin import RandomUser
 
 FIRST, LAST = map(int, os.environ.get("ISOLATION_SEEDS", "1-2").split("-"))
@@ -55,7 +54,8 @@ def test_the_observer_sees_working_offices(untouched):
         assert {system for system, _ in routes.values()} == systems, address
 
 
-@pytest.mark.parametrize("seed", mark_later_seeds_slow(range(FIRST, LAST + 1), regular=1))
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
 @pytest.mark.system
 def test_no_sequence_of_forms_affects_others(two_provinces, untouched, tmp_path, seed):
     user, violations = run_sequence(two_provinces, untouched, tmp_path, seed)

@@ -100,6 +100,7 @@ def grant(country, *roles):
         assert country.run_as("hoa", "admin", "add", name, *options).exit_code == 0
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.system
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("rules", [("system assign", "cert"), ("group", "system")])

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from adapters.tools.bench.ledger import (
     LedgerBenchOptions,
     measure_proof_sizes,
@@ -12,6 +14,7 @@ from adapters.tools.bench.ledger import (
 )
 
 
+@pytest.mark.slow
 def test_a_small_run_gives_every_figure(postgresql_url: str, tmp_path: Path) -> None:
     bench = LedgerBenchOptions(entries=2_000, workers=2, proof_log=1_000, processes=1)
     figures = run_ledger_bench(
@@ -22,6 +25,7 @@ def test_a_small_run_gives_every_figure(postgresql_url: str, tmp_path: Path) -> 
     assert figures["entries_per_s"] > 0
 
 
+@pytest.mark.slow
 def test_proofs_come_from_tiles_alone_at_any_size(tmp_path: Path) -> None:
     for size in (1, 256, 257, 66_000):
         assert measure_proofs(size, tmp_path / str(size))["proof_log_entries"] == size

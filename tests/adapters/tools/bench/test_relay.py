@@ -41,6 +41,7 @@ def test_all_packages_arrive_once_and_the_servers_are_left_clean(
         assert figures["docs_per_s"] > 0
 
 
+@pytest.mark.slow
 def test_a_circular_reaches_every_office_once(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL
 ) -> None:

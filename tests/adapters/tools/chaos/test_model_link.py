@@ -86,6 +86,7 @@ def test_the_search_finds_a_planted_fault(monkeypatch, plant, promise, scene, de
     assert promise in {each.promise for each in found}
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("scene", LINK_SCENES)
 def test_no_single_event_breaks_an_invariant_under_any_behaviour(scene):
     result = explore_scene(LINK_SCENES[scene], 1)

@@ -72,6 +72,7 @@ def test_the_sender_reads_what_its_move_has_left_in_doubt(province, story, packa
     assert report.doubts.get((package, DEPARTMENT)) == doubt
 
 
+@pytest.mark.slow_after(4)
 @pytest.mark.parametrize("kind", ["recall", "removal"])
 @pytest.mark.parametrize(
     "ending",

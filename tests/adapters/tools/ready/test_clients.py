@@ -143,6 +143,7 @@ def test_a_mistake_is_named(
         assert result.mistake.fix.vi in told
 
 
+@pytest.mark.slow
 def test_a_package_that_was_changed_after_signing_is_named(axis: PracticeAxis) -> None:
     (result,) = play_with(axis, connected(PythonOffice(axis, {"formats-signed"})), ["new"])
     assert result.fault is not None

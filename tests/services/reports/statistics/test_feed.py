@@ -127,6 +127,7 @@ def test_memory_does_not_grow_with_the_period(sqlite_engine: sa.Engine) -> None:
     assert measure_peak(48) < 2 * measure_peak(6)
 
 
+@pytest.mark.slow
 def test_the_command_writes_a_month_for_every_office(
     sqlite_engine: sa.Engine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
