@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ssl
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AsyncExitStack, contextmanager
 from typing import Any, TypeVar
 
 import httpx
@@ -64,7 +64,8 @@ def guard_pool(owner: T) -> T:
     """Make the pool of an httpx client or transport, or httpcore's own, drop abandoned connections.
 
     httpcore 1.0.9 keeps a connection as busy for ever if its handshake in a tunnel fails, or if its
-    request is cancelled before it starts. The pool is then full in the end.
+    request is cancelled before it starts. The pool is then full in the end. If asyncio cancels a
+    task that is closing several connections, httpcore leaves the remaining ones open.
     """
     transport = getattr(owner, "_transport", owner)
     if isinstance(transport, _ProxyTransport | _DrillTransport):
@@ -79,7 +80,14 @@ def guard_pool(owner: T) -> T:
             pool._connections.remove(connection)  # noqa: SLF001
         return [*abandoned, *assign()]
 
+    async def close_all(connections: list[Any]) -> None:
+        async with AsyncExitStack() as stack:
+            for connection in connections:
+                stack.push_async_callback(close, [connection])
+
     pool._assign_requests_to_connections = drop_abandoned_and_assign  # noqa: SLF001
+    if hasattr(pool, "aclose"):
+        close, pool._close_connections = pool._close_connections, close_all  # noqa: SLF001
     return owner
 
 

@@ -147,6 +147,19 @@ async def test_cancelled_waiters_leave_nothing_in_the_pool(proxy, server, is_pro
         assert pool.connections == []
 
 
+async def test_a_client_that_is_cancelled_while_it_closes_leaves_no_connection_open(proxy, server):
+    client = AsyncClient(server.url, ca=server.ca, proxy=proxy.login_url)._http
+    for _ in range(3):  # an unread response keeps its connection
+        await client.send(client.build_request("GET", "/me"), stream=True)
+    connections = client._transport._asynchronous._pool.connections
+    closing = asyncio.create_task(client.aclose())
+    await asyncio.sleep(0)
+    closing.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await closing
+    assert [connection.is_closed() for connection in connections] == [True] * 3
+
+
 def test_a_ca_without_key_usage_is_accepted(proxy, tmp_path, monkeypatch):
     """Python 3.13 refuses such a CA by default, so its flag is also set on older versions."""
     create = ssl.create_default_context
