@@ -281,7 +281,8 @@ def test_no_field_of_the_console_is_costly(console, call, check):
         options = {"params": values} if method == "GET" else {"data": values}
         files = {key.removesuffix("*"): file for key, file in files.items()}
         response = call(method, path, headers=cookie, files=files or None, **options)
-        if not page.is_public and page.path != "/account":  # these refuse a wrong password
+        # The exceptions refuse a wrong password or CSRF token.
+        if not page.is_public and page.path != "/account" and name != "form":
             assert response.status_code not in (401, 403), path
 
     fields, forms = [], {form.path: form for form in ADMIN_FORMS}

@@ -254,6 +254,9 @@ async def test_an_error_page_means_that_the_link_is_down(province):
     nation, letter = province.nation, document(1, sender=H41, to=(G22, G17))
     nation.fault = lambda _: "page"
     await province.send(package(letter))
+    # The directions run concurrently, and the list is not requested once another one has failed.
+    (peer,) = list_peers(province.axis.engine)
+    await province.links._run_direction_once(peer, LinkDirection.OFFICES)
     await province.run_link()
     assert {"doctor.peer-down", "doctor.peer-offices"} <= province.diagnose(HOUR)
     await province.send(recall(letter, (G17,)))
