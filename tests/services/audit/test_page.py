@@ -156,10 +156,9 @@ def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         script.chmod(0o755)
     for name in ("AXIS_HOME", "AXIS_CONFIG"):
         monkeypatch.delenv(name, raising=False)
-    path = f"{programs}:/usr/bin:/bin:/usr/local/bin:/usr/local/go/bin"
-    if go := shutil.which("go"):
-        path += f":{Path(go).parent}"
-    monkeypatch.setenv("PATH", path)
+    if go := shutil.which("go"):  # the user's choice, because /usr/bin may have an older one
+        (programs / "go").symlink_to(go)
+    monkeypatch.setenv("PATH", f"{programs}:/usr/bin:/bin:/usr/local/bin:/usr/local/go/bin")
     monkeypatch.setenv("GOFLAGS", "-mod=mod")
     return programs
 
