@@ -208,7 +208,7 @@ def test_the_checklist_leads_to_national_documents_and_a_refusal_is_resolved(ins
         nation.post(package(document(7817, sender=G22, to=(COMMUNE,))))
         admin.wait_for("/", "[data-flow=partial]:has([data-task=refused]):has([data-task=held])")
         admin.look("troubles")
-        page.locator("[data-task=refused] a").click()
+        page.get_by_role("link", name="Xử lý lượt bị từ chối").click()
         expect(page.locator("[aria-labelledby=refused] .cause")).to_contain_text("khong ton tai")
         admin.look("link")
         page.get_by_role("button", name="Gửi lại ngay").click()

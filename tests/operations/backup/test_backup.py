@@ -355,7 +355,11 @@ def test_a_lost_slot_gets_a_new_backup_that_can_be_restored(own_postgresql: Priv
         assert site.run("backup", "repair") == "backup.file-error"
         obstacle.unlink()
         with receive_wal():
-            assert (site.run("backup", "repair"), site.diagnose()) == ("ok", behind)
+            # The failed attempt is a second fault, which is reported with its own cause.
+            assert (site.run("backup", "repair"), site.diagnose()) == (
+                "ok",
+                [*behind, "axis backup"],
+            )
             os.utime(site.backup / "files/database.attempt", (0, 0))  # the next attempt is due
             assert (site.run("backup", "repair"), site.diagnose()) == ("ok", [])
 
