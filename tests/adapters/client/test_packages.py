@@ -67,7 +67,7 @@ def build_package(client: str, folder: Path) -> Path:
         check=False,
     )
     if done.returncode == 3:
-        pytest.skip(done.stderr)
+        pytest.skip(done.stderr.removeprefix(f"The {client} client "))
     assert done.returncode == 0, done.stderr
     assert run(status, CHECKOUT) == before
     return folder / "release files" / PACKAGES[client][0]
