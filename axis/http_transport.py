@@ -72,6 +72,7 @@ def guard_pool(owner: T) -> T:
         return owner  # it has no unguarded pool
     pool: Any = getattr(transport, "_pool", transport)
     assign = pool._assign_requests_to_connections  # noqa: SLF001  it returns those to close
+    close = pool._close_connections  # noqa: SLF001
 
     def drop_abandoned_and_assign() -> list[Any]:
         used = {request.connection for request in pool._requests}  # noqa: SLF001
@@ -87,7 +88,7 @@ def guard_pool(owner: T) -> T:
 
     pool._assign_requests_to_connections = drop_abandoned_and_assign  # noqa: SLF001
     if hasattr(pool, "aclose"):
-        close, pool._close_connections = pool._close_connections, close_all  # noqa: SLF001
+        pool._close_connections = close_all  # noqa: SLF001
     return owner
 
 

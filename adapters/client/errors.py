@@ -17,7 +17,7 @@ class ProblemError(AxisError):
 
     def __init__(self, problem: ProblemDetails) -> None:
         # The facts of the axis's own code are not transmitted, so its texts cannot be rebuilt.
-        texts = "client.refused" if problem.code or problem.hint else "client.unexplained"
+        texts = "client.refused" if _is_explained(problem) else "client.unexplained"
         super().__init__(
             status=problem.status, title=problem.title, hint=problem.hint, problem=texts
         )
@@ -69,6 +69,11 @@ def get_message_and_hint(error: AxisError, lang: Lang) -> tuple[str, str]:
 
     For an error response, the texts that the server sent are used.
     """
-    if isinstance(error, ProblemError) and (error.problem.code or error.problem.hint):
+    if isinstance(error, ProblemError) and _is_explained(error.problem):
         return error.problem.title, error.problem.hint
     return error.refusal.text(lang), error.refusal.hint(lang)
+
+
+def _is_explained(problem: ProblemDetails) -> bool:
+    """Return whether a response has an error code or a hint, which a proxy's error page lacks."""
+    return bool(problem.code or problem.hint)
