@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import threading
-import tracemalloc
 from pathlib import Path
 
 import pytest
@@ -12,6 +11,7 @@ import pytest
 from axis.errors import AxisError
 from axis.formats.bounded import read_file, read_files
 from tests.support.documents import document, package
+from tests.support.memory import measure_peak_bytes
 from tests.support.policy_commands import Call, axis
 
 __all__ = ["axis"]
@@ -47,15 +47,12 @@ def files(tmp_path: Path) -> None:
 @pytest.mark.usefixtures("files")
 @pytest.mark.slow
 def test_an_oversized_file_is_not_loaded(axis: Call, line: str, code: str) -> None:
-    axis(*line.split())  # imports the command
-    tracemalloc.start()
-    try:
+    def refuse() -> None:
         status, _, err = axis(*line.split())
-        _, peak = tracemalloc.get_traced_memory()
-    finally:
-        tracemalloc.stop()
-    assert (status, code in err) == (1, True), err
-    assert peak < 10 * 1024 * 1024
+        assert (status, code in err) == (1, True), err
+
+    refuse()  # imports the command
+    assert measure_peak_bytes(refuse) < 10 * 1024 * 1024
 
 
 def test_a_pipe_is_read_up_to_the_limit(tmp_path: Path) -> None:

@@ -3,7 +3,6 @@
 import io
 import random
 import time
-import tracemalloc
 import zipfile
 from collections import Counter
 from contextlib import suppress
@@ -24,6 +23,7 @@ from axis.formats.problems import MAX_ERRORS, TableErrorCollector
 from axis.formats.table_limits import MAX_CELL_CHARS, MAX_ROWS
 from axis.services.offices.changes import import_offices
 from axis.store.directory_changes import ChangeGuard, update_directory
+from tests.support.memory import measure_peak_bytes
 
 EMPTY, NOW = Directory.build(0, DirectoryFacts()), datetime(2025, 12, 1, tzinfo=UTC)
 OFFICE_HEADER = "code,name,level,parent_code,other_codes,valid_from,valid_to"
@@ -82,12 +82,11 @@ def build_workbook(cells, length=1):
 )
 def test_a_table_over_a_limit_costs_the_caller_no_memory(build, code):
     data = build()
-    tracemalloc.start()
-    try:
+
+    def refuse():
         assert list_codes(data) == [code]
-        assert tracemalloc.get_traced_memory()[1] < 5_000_000 + 2 * len(data)
-    finally:
-        tracemalloc.stop()
+
+    assert measure_peak_bytes(refuse) < 5_000_000 + 2 * len(data)
 
 
 def test_a_cell_of_the_greatest_length_is_read():

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import shutil
-import tracemalloc
 from datetime import UTC, datetime
 
 import pytest
@@ -21,6 +20,7 @@ from axis.trust.sign import Signer
 from cli import axis
 from tests.adapters.agent.outbox_files import WHOLE, text_of
 from tests.support.agent import FORM, Office
+from tests.support.memory import measure_peak_bytes
 
 NAME = "Công văn về việc tăng cường chỉ đạo, đôn đốc thực hiện nhiệm vụ phát triển kinh tế - xã hội"
 
@@ -174,12 +174,14 @@ def test_large_files_are_never_read_into_memory(
     form, others = sender.home / "outbox/a/a.toml", [sender.home / "outbox/a" / n for n in sizes]
     drop = OutboxItem(name="a", paths=(form, *others), form=form, others=tuple(others))
     agent = sender.agent
-    signer = agent.signer
-    tracemalloc.start()
-    job = create_send_job(drop, agent.settings, agent.places, signer, now=datetime.now(UTC))
-    peak = tracemalloc.get_traced_memory()[1]
-    tracemalloc.stop()
-    assert peak < 8 * 1024**2
+    jobs = []
+
+    def create() -> None:
+        now = datetime.now(UTC)
+        jobs.append(create_send_job(drop, agent.settings, agent.places, agent.signer, now=now))
+
+    assert measure_peak_bytes(create) < 8 * 1024**2
+    job = jobs[0]
     kept = [(agent.places.bytes / part).stat().st_size for part in job.parts]
     assert kept == [7_000, 48 * 1024**2]
     assert job.sha256 is not None

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import tracemalloc
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -18,6 +17,7 @@ from axis.trust.attachments import AttachmentReport
 from axis.trust.pki import KeyKind, init_authority, issue_certificate
 from tests.support.attachments import PROGRAM
 from tests.support.mailbox import serve_offline, sign_in
+from tests.support.memory import measure_peak_bytes
 
 
 def check(path: Path, trust: Path) -> AttachmentReport:
@@ -110,11 +110,9 @@ def test_a_large_pdf_is_not_loaded_into_memory(tmp_path):
     with (tmp_path / "a.pdf").open("wb") as file:
         file.write(b"%PDF-1.7\n")
         file.truncate(500_000_000)
-    tracemalloc.start()
-    try:
+
+    def refuse():
         report = check(tmp_path / "a.pdf", tmp_path / "trust")
-        _, peak = tracemalloc.get_traced_memory()
-    finally:
-        tracemalloc.stop()
-    assert (report.status, report.reason) == ("indeterminate", "pdf.too-large")
-    assert peak < 5_000_000
+        assert (report.status, report.reason) == ("indeterminate", "pdf.too-large")
+
+    assert measure_peak_bytes(refuse) < 5_000_000

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import tracemalloc
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
@@ -24,6 +23,7 @@ from tests.support.admin_console import AdminConsole, Client, Page
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41, document
 from tests.support.evidence import Case, build_case
+from tests.support.memory import measure_peak_bytes
 
 
 @pytest.fixture(scope="module")
@@ -139,14 +139,12 @@ def test_a_large_package_is_never_held_in_memory(
     (package_id,) = case.world.relay(case.world.sign(document(4), bytes(size)))
     case.sign_ledger()
     file, key = str(tmp_path / "a.zip"), call(console.axis, "ledger", "key").stdout.strip()
-    call(console.axis, "evidence", "make", str(case.package_id), "-o", file, "--why", "imports")
-    tracemalloc.start()
-    try:
+
+    def make_and_verify() -> None:
         call(console.axis, "evidence", "make", str(package_id), "-o", file, "--why", "test")
         result = call(console.axis, "evidence", "verify", file, "--key", key, "--json")
-        peak = tracemalloc.get_traced_memory()[1]
-    finally:
-        tracemalloc.stop()
-    assert list(json.loads(result.stdout)["packages"]) == [f"packages/{package_id}.edxml"]
-    assert list(json.loads(result.stdout)["signxml"].values()) == ["too-large"]
-    assert peak < size / 4
+        assert list(json.loads(result.stdout)["packages"]) == [f"packages/{package_id}.edxml"]
+        assert list(json.loads(result.stdout)["signxml"].values()) == ["too-large"]
+
+    make_and_verify()  # imports the commands
+    assert measure_peak_bytes(make_and_verify) < size / 4

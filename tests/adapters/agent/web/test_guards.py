@@ -6,7 +6,6 @@ import json
 import os
 import socket
 import time
-import tracemalloc
 from datetime import UTC, datetime
 from uuid import uuid4
 
@@ -23,6 +22,7 @@ from adapters.agent.web.sessions import SESSION_LIFETIME_S, create_signin_link
 from axis.errors import AxisError
 from tests.adapters.agent.commands import call
 from tests.support.mailbox import PDF, get_error, parse, serve_offline, sign_in
+from tests.support.memory import measure_peak_bytes
 
 TEXT = {"a.txt": b"text"}
 
@@ -170,17 +170,14 @@ def test_only_the_reviewed_draft_is_sent(agent, clerk):
 @pytest.mark.slow
 @pytest.mark.system
 def test_a_large_attachment_is_never_held_in_memory(clerk):
-    chunk, count, received = bytes(range(1, 256)) * 4096, 96, 0
-    tracemalloc.start()
-    try:
+    chunk, count = bytes(range(1, 256)) * 4096, 96
+
+    def send_and_download():
         page = clerk.send({"ban-do.tif": (chunk for _ in range(count))}, recipients="G22")
         with clerk.http.stream("GET", f"{page}/files/ban-do.tif") as response:
-            received = sum(map(len, response.iter_bytes()))
-        peak = tracemalloc.get_traced_memory()[1]
-    finally:
-        tracemalloc.stop()
-    assert received == len(chunk) * count
-    assert peak < received / 3
+            assert sum(map(len, response.iter_bytes())) == len(chunk) * count
+
+    assert measure_peak_bytes(send_and_download) < len(chunk) * count / 3
 
 
 def test_a_register_needs_a_period(clerk):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import json
-import tracemalloc
 from collections import Counter
 from dataclasses import replace
 from datetime import timedelta
@@ -30,6 +29,7 @@ from axis.store.engine import transaction
 from axis.store.packages import insert_packages
 from axis.store.tables.directory import DIRECTORY_VERSION, OFFICE, OFFICE_CODE, OFFICE_STANDING
 from cli import axis
+from tests.support.memory import measure_peak_bytes
 from tests.support.report_rows import at, delivery, keep, package
 
 NUMBERS = ("sent", "refused", "came", "express", "confirmed", "ended", "waiting")
@@ -110,21 +110,15 @@ def fill_hours(engine: sa.Engine, hours: int, receivers: int) -> None:
 def test_memory_does_not_grow_with_the_period(sqlite_engine: sa.Engine) -> None:
     fill_hours(sqlite_engine, 48, 150)
 
-    def measure_peak(hours: int) -> int:
+    def read(hours: int) -> None:
         since = at("01 00:00")
         until = since + timedelta(hours=hours)
-        tracemalloc.start()
-        try:
-            rows = stream_hourly_statistics(
-                sqlite_engine, None, since=since, until=until, by=StatisticsGrouping.OFFICE
-            )
-            assert sum(row.came for row in rows) == hours * 150
-            return tracemalloc.get_traced_memory()[1]
-        finally:
-            tracemalloc.stop()
+        rows = stream_hourly_statistics(
+            sqlite_engine, None, since=since, until=until, by=StatisticsGrouping.OFFICE
+        )
+        assert sum(row.came for row in rows) == hours * 150
 
-    measure_peak(1)  # compiles the queries
-    assert measure_peak(48) < 2 * measure_peak(6)
+    assert measure_peak_bytes(lambda: read(48)) < 2 * measure_peak_bytes(lambda: read(6))
 
 
 @pytest.mark.slow
