@@ -44,7 +44,7 @@ def check_health(guest: Guest, units: list[str]) -> None:
 
 def check_console_login(guest: Guest, output: str) -> None:
     """Sign in over TLS with each account whose credentials ``axis setup`` has printed."""
-    accounts = re.findall(r" (\w+) *\n.* (\S{4}(?:-\S{4}){4}) *\n.* ([A-Z2-7]{32}) ", output)
+    accounts = re.findall(r" (\w+) *\n.* (\S{4}(?:-\S{4}){4}) *\n.* ([A-Z2-7]{32})\s", output)
     assert [name for name, _, _ in accounts] == ["hoa", "nam"], output
     for name, password, secret in accounts:
         curl = f"{CURL} -c /tmp/{name} -b /tmp/{name}"
