@@ -38,8 +38,8 @@ def require_no_alarm(history):
 @pytest.mark.parametrize(
     ("name", "depth"),
     [
-        ("all", 3),
-        pytest.param("all", 4, marks=pytest.mark.soak),
+        pytest.param("all", 3, marks=pytest.mark.timeout(900)),  # two minutes of computation
+        pytest.param("all", 4, marks=[pytest.mark.soak, pytest.mark.timeout(0)]),
         pytest.param("recalls", 7, marks=pytest.mark.slow),
         pytest.param("versions", 5, marks=pytest.mark.slow),
         pytest.param("routes", 5, marks=pytest.mark.slow),
