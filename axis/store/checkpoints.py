@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
+from axis.store.bulk import build_upsert
 from axis.store.ledger import list_logs
 from axis.store.tables.ledger import (
     LEDGER_CHECKPOINT,
@@ -140,8 +141,9 @@ class CosignatureRecord(NamedTuple):
 
 
 def insert_cosignature(connection: sa.Connection, cosignature: CosignatureRecord) -> None:
-    """Insert a witness's cosignature of a checkpoint."""
-    connection.execute(sa.insert(LEDGER_COSIGNATURE).values(**cosignature._asdict()))
+    """Insert a witness's cosignature of a checkpoint, unless it is already stored."""
+    insert = build_upsert(connection, LEDGER_COSIGNATURE).on_conflict_do_nothing()
+    connection.execute(insert.values(**cosignature._asdict()))
 
 
 def find_cosigned_size(connection: sa.Connection, log: int, witness: str) -> int | None:

@@ -74,20 +74,20 @@ def collect_cosignatures(
 ) -> int:
     """Ask witnesses to cosign the latest checkpoint and return its cosignature count.
 
-    A witness that does not respond is logged and retried on the next call.
+    A witness that does not respond is logged and retried on the next call. Calls may overlap.
 
     Raises:
         AxisError: ``notary.rolled-back`` or ``notary.rewritten``: a witness has objected.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
+        # Read in this order, so that no cosignature is newer than the checkpoint.
+        sizes = [find_cosigned_size(connection, log, each.key.name) or 0 for each in witnesses]
         last = find_last_checkpoint(connection, log)
     if last is None:
         return 0
     count = 0
-    for witness in witnesses:
-        with transaction(engine) as connection:
-            known = find_cosigned_size(connection, log, witness.key.name) or 0
+    for witness, known in zip(witnesses, sizes, strict=True):
         if known == last.size:
             count += 1
             continue
@@ -103,6 +103,9 @@ def collect_cosignatures(
             if error.code in ("notary.rolled-back", "notary.rewritten"):
                 size, name = int(error.facts.get("expected") or last.size), witness.key.name
                 with transaction(engine) as connection:
+                    latest = find_last_checkpoint(connection, log) or last
+                    if last.size < size <= latest.size:
+                        continue  # The log has grown meanwhile. The next call proves consistency.
                     common = _find_common_position(connection, witness)
                     record_objection(connection, log, size, name, now(), common)
             raise

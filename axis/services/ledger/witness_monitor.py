@@ -13,6 +13,7 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError, FaultCategory
 from axis.ledger.errors import CosignersOverdueError
+from axis.services.installation.process_failures import describe_crash
 from axis.services.ledger.cosigning import collect_cosignatures, parse_witness
 from axis.services.ledger.signing import get_tile_folder, has_signing_key, load_ledger_key
 from axis.services.ledger.timestamping import timestamp_latest_checkpoint
@@ -73,6 +74,10 @@ class WitnessMonitor:
                     self._failure = error
                     return
                 _LOG.warning("witness monitoring round failed", extra={"code": error.code})
+            except Exception as error:  # nothing would restart this thread
+                crash = describe_crash(error)
+                extra = {"code": crash.code, "facts": crash.facts}
+                _LOG.warning("witness monitoring round failed", extra=extra)
 
 
 def run_witness_round(engine: sa.Engine, settings: Settings, now: Callable[[], datetime]) -> None:

@@ -19,11 +19,17 @@ from axis.ledger.entry import EntrySealer
 from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import NoteSigner, SignedNote, parse_note
 from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger import cosigning
+from axis.services.ledger.rollback import list_open_contradictions
 from axis.services.ledger.signing import get_signer_state_file, get_tile_folder, load_log_signer
 from axis.services.ledger.status import get_ledger_status
 from axis.services.ledger.witness.records import list_contradictions, list_witnessed_logs
 from axis.services.ledger.witness.validation import encode_checkpoint_request
-from axis.services.ledger.witness_monitor import require_cosignatures, run_witness_round
+from axis.services.ledger.witness_monitor import (
+    WitnessMonitor,
+    require_cosignatures,
+    run_witness_round,
+)
 from axis.settings import NotarySettings, Settings
 from axis.store import ledger
 from axis.store.checkpoints import (
@@ -36,6 +42,7 @@ from axis.workers.notary.process import sequence_pending_entries
 from tests.services.ledger.witness.log import AT, LOG, ORIGIN, nodes, note
 from tests.support.ledger import sealed
 from tests.support.witness import SIGNER, Served
+from tests.workers.serve.waiting import until
 
 
 def request(old: int, new: int) -> bytes:
@@ -269,3 +276,44 @@ def test_witnesses_that_are_away_are_an_alarm_and_delay_nothing(
     with transaction(sqlite_engine) as connection:
         assert find_last_checkpoint(connection, 2026) is not None
     assert get_tile_folder(settings, 2026).read_checkpoint() is not None
+
+
+@pytest.mark.parametrize("size", [40, 50])
+@pytest.mark.parametrize("step", ["find_cosigned_size", "_request_cosignature"])
+def test_a_request_that_another_one_overtakes_is_no_conflict(
+    postgresql_engine, home, tmp_path, monkeypatch, step, size
+):
+    engine, original = postgresql_engine, getattr(cosigning, step)
+
+    def overtake(*arguments):
+        monkeypatch.setattr(cosigning, step, original)
+        grow(engine, home, 40, size)
+        run_witness_round(engine, settings, lambda: AT)
+        return original(*arguments)
+
+    grow(engine, home, 0, 40)
+    with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
+        settings = watched(home, served, witness_quorum=1)
+        monkeypatch.setattr(cosigning, step, overtake)
+        run_witness_round(engine, settings, lambda: AT)
+        assert list_contradictions(served.records) == []
+    with transaction(engine) as connection:
+        assert list_open_contradictions(connection) == []
+        assert find_last_cosigned_checkpoint(connection, 2026, at_least=1).size == size
+
+
+def test_cosigning_continues_after_an_unexpected_error(sqlite_engine, home, tmp_path, monkeypatch):
+    original = cosigning.send_request
+
+    def fail_once(*_arguments, **_options):
+        monkeypatch.setattr(cosigning, "send_request", original)
+        raise ValueError
+
+    grow(sqlite_engine, home, 0, 40)
+    monkeypatch.setattr(cosigning, "send_request", fail_once)
+    with (
+        closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served,
+        WitnessMonitor(sqlite_engine, watched(home, served), lambda: AT) as monitor,
+    ):
+        until(lambda: [log.size for log in list_witnessed_logs(served.records)] == [40])
+        monitor.check()
