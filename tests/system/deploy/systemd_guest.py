@@ -107,7 +107,7 @@ class Guest:
             export_revision(revision, target)
         else:
             copy_source(target)
-        shutil.copytree(get_wheels(), self.root / "mnt/wheels")
+        shutil.copytree(get_wheels(target, revision or "current"), self.root / "mnt/wheels")
         self.follow(f"cd {SOURCE}\n")
 
     def cut_power(self) -> None:

@@ -79,21 +79,21 @@ def build_next_package(output: Path) -> None:
     shutil.rmtree(source)
 
 
-def get_wheels() -> Path:
-    """Return a folder with the wheels of the project's dependencies, for Debian 12's Python."""
+def get_wheels(tree: Path, name: str) -> Path:
+    """Return a folder with the wheels of a source tree's dependencies, for Debian 12's Python."""
 
     def build(wheels: Path) -> None:
         root, source = wheels / "root", wheels / "source"
         wheels.mkdir()
-        copy_source(source)
+        shutil.copytree(tree, source, symlinks=True)
         subprocess.run(["cp", "-a", get_base_root(), root], check=True)
         binds = [f"--bind={source}:/mnt/source", f"--bind={wheels}:/mnt/wheels"]
         run_online(root, binds, _BUILD_WHEELS)
         shutil.rmtree(root)
         shutil.rmtree(source)
 
-    inputs = b"".join((CHECKOUT / n).read_bytes() for n in ("constraints.txt", "pyproject.toml"))
-    return get_cached("systemd-wheels", inputs, build)
+    inputs = b"".join((tree / n).read_bytes() for n in ("constraints.txt", "pyproject.toml"))
+    return get_cached(f"systemd-wheels-{name}", inputs, build)
 
 
 def copy_source(target: Path) -> None:
