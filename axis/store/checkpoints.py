@@ -142,8 +142,11 @@ class CosignatureRecord(NamedTuple):
 
 def insert_cosignature(connection: sa.Connection, cosignature: CosignatureRecord) -> None:
     """Insert a witness's cosignature of a checkpoint, unless it is already stored."""
-    insert = build_upsert(connection, LEDGER_COSIGNATURE).on_conflict_do_nothing()
-    connection.execute(insert.values(**cosignature._asdict()))
+    # On SQLite, the table's trigger would refuse a duplicate before the conflict clause applies.
+    stored = list_cosignatures(connection, cosignature.log, cosignature.size)
+    if all(each.witness != cosignature.witness for each in stored):
+        insert = build_upsert(connection, LEDGER_COSIGNATURE).on_conflict_do_nothing()
+        connection.execute(insert.values(**cosignature._asdict()))
 
 
 def find_cosigned_size(connection: sa.Connection, log: int, witness: str) -> int | None:

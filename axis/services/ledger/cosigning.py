@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import logging
+import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -34,7 +35,7 @@ from axis.store.checkpoints import (
     insert_cosignature,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import list_logs
+from axis.store.ledger import find_log_size, list_logs
 
 _LOG: Final = logging.getLogger(__name__)
 _TIMEOUT_S: Final = 10.0
@@ -42,6 +43,7 @@ _QUERY_TIMEOUT_S: Final = 3.0  #: the notary waits for this query before it sign
 _MAX_RESPONSE_BYTES: Final = 100_000
 _MAX_REDIRECTS: Final = 10
 _SIZE_MEDIA_TYPE: Final = "text/x.tlog.size"
+_SIZE: Final = re.compile(r"\s*\d{1,18}\s*", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,10 +73,12 @@ def collect_cosignatures(
     folder: TileFolder,
     log_key: VerifierKey,
     now: Callable[[], datetime],
+    ask_again: bool = False,
 ) -> int:
     """Ask witnesses to cosign the latest checkpoint and return its cosignature count.
 
     A witness that does not respond is logged and retried on the next call. Calls may overlap.
+    With ``ask_again``, a witness is asked even if its cosignature is already stored.
 
     Raises:
         AxisError: ``notary.rolled-back`` or ``notary.rewritten``: a witness has objected.
@@ -88,7 +92,7 @@ def collect_cosignatures(
         return 0
     count = 0
     for witness, known in zip(witnesses, sizes, strict=True):
-        if known == last.size:
+        if known == last.size and not ask_again:
             count += 1
             continue
         try:
@@ -103,9 +107,8 @@ def collect_cosignatures(
             if error.code in ("notary.rolled-back", "notary.rewritten"):
                 size, name = int(error.facts.get("expected") or last.size), witness.key.name
                 with transaction(engine) as connection:
-                    latest = find_last_checkpoint(connection, log) or last
-                    if last.size < size <= latest.size:
-                        continue  # The log has grown meanwhile. The next call proves consistency.
+                    if last.size < size <= (find_log_size(connection, log) or 0):
+                        continue  # The entries exist. A later call proves their consistency.
                     common = _find_common_position(connection, witness)
                     record_objection(connection, log, size, name, now(), common)
             raise
@@ -117,38 +120,51 @@ def collect_cosignatures(
     return count
 
 
-def record_witness_objections(engine: sa.Engine, settings: Settings, now: datetime) -> None:
-    """Store each witness's objection to the database, without signing anything.
+def record_witness_objections(
+    engine: sa.Engine, settings: Settings, now: datetime, witnesses: Sequence[str] | None = None
+) -> list[str]:
+    """Store each witness's objection to the database, and return those that did not respond.
 
-    The witnesses are also asked about the logs that a lost history may have started. A witness that
-    does not respond is skipped.
+    Nothing is signed. ``witnesses`` defaults to all of ``[notary] witnesses``.
     """
-    if not settings.notary.witnesses:
-        return
+    unavailable = []
+    for text in settings.notary.witnesses if witnesses is None else witnesses:
+        try:
+            _compare_with_witness(engine, settings, parse_witness(text, settings.proxy), now)
+        except WitnessUnusableError:
+            unavailable.append(text)
+    return unavailable
+
+
+def _compare_with_witness(
+    engine: sa.Engine, settings: Settings, witness: WitnessAddress, now: datetime
+) -> None:
+    """Ask about the latest two logs, and those that a lost history may have started."""
     with transaction(engine) as connection:
-        latest = max(list_logs(connection), default=now.year)
-    years = range(min(get_log_year(latest), now.year), now.year + 1)
-    for witness in (parse_witness(text, settings.proxy) for text in settings.notary.witnesses):
-        with suppress(WitnessUnusableError):
-            notes, segment = dict[int, str](), get_segment(latest)
-            while segment <= get_segment(max([latest, *notes])) + 1:
-                for log in (make_log_number(year, segment) for year in years):
-                    if note := _fetch_checkpoint(witness, get_log_origin(settings, log)):
-                        notes[log] = note
-                segment += 1
-            with transaction(engine) as connection:
-                common, name = _find_common_position(connection, witness), witness.key.name
-                for note in notes.values():
-                    record_contradiction(
-                        connection, settings, note, source=name, common=common, now=now
-                    )
-            if latest not in notes:  # some witnesses answer only a request for a cosignature
-                with suppress(AxisError):
-                    key = load_ledger_key(engine, settings, latest)
-                    folder = get_tile_folder(settings, latest)
-                    collect_cosignatures(
-                        engine, [witness], log=latest, folder=folder, log_key=key, now=lambda: now
-                    )
+        logs = list_logs(connection)[-2:] or [now.year]
+    latest, years = logs[-1], range(min(*map(get_log_year, logs), now.year), now.year + 1)
+    notes, segment = dict[int, str](), get_segment(latest)
+    while segment <= get_segment(max([latest, *notes])) + 1:
+        for log in (make_log_number(year, segment) for year in years):
+            if note := _fetch_checkpoint(witness, get_log_origin(settings, log)):
+                notes[log] = note
+        segment += 1
+    with transaction(engine) as connection:
+        common, name = _find_common_position(connection, witness), witness.key.name
+        for note in notes.values():
+            record_contradiction(connection, settings, note, source=name, common=common, now=now)
+    for log in logs:  # some witnesses answer only a request for a cosignature
+        if log not in notes and get_segment(log) == get_segment(latest):
+            with suppress(AxisError):
+                collect_cosignatures(
+                    engine,
+                    [witness],
+                    log=log,
+                    folder=get_tile_folder(settings, log),
+                    log_key=load_ledger_key(engine, settings, log),
+                    now=lambda: now,
+                    ask_again=True,
+                )
 
 
 def _find_common_position(connection: sa.Connection, witness: WitnessAddress) -> tuple[int, int]:
@@ -163,6 +179,8 @@ def _fetch_checkpoint(witness: WitnessAddress, origin: str) -> str | None:
     """Return a witness's last checkpoint of a log, if it shows one that is named so."""
     path = f"{hashlib.sha256(origin.encode()).hexdigest()}/checkpoint"
     status, _, note = _call_witness(witness, path, None, _QUERY_TIMEOUT_S)
+    if status in (502, 503, 504):
+        raise WitnessUnusableError(name=witness.key.name, reason=str(status))
     return note if status == 200 and note.startswith(f"{origin}\n") else None
 
 
@@ -188,7 +206,7 @@ def _request_cosignature(
         status, kind, response = _call_witness(
             witness, "add-checkpoint", encode_checkpoint_request(known, proof, last.note)
         )
-        if status != 409 or kind != _SIZE_MEDIA_TYPE or not response.strip().isdecimal():
+        if status != 409 or kind != _SIZE_MEDIA_TYPE or not _SIZE.fullmatch(response):
             break
         witness_size = int(response)
         if witness_size > last.size:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from types import TracebackType
 from typing import Final, Self
@@ -14,7 +14,11 @@ import sqlalchemy as sa
 from axis.errors import AxisError, FaultCategory
 from axis.ledger.errors import CosignersOverdueError
 from axis.services.installation.process_failures import describe_crash
-from axis.services.ledger.cosigning import collect_cosignatures, parse_witness
+from axis.services.ledger.cosigning import (
+    collect_cosignatures,
+    parse_witness,
+    record_witness_objections,
+)
 from axis.services.ledger.signing import get_tile_folder, has_signing_key, load_ledger_key
 from axis.services.ledger.timestamping import timestamp_latest_checkpoint
 from axis.settings import Settings
@@ -29,10 +33,19 @@ _POLL_INTERVAL_S: Final = 1.0
 class WitnessMonitor:
     """A background thread that requests cosignatures and timestamps.
 
-    :meth:`check` raises any fatal error that the thread has found.
+    :meth:`check` raises any fatal error that the thread has found. The ``unchecked`` witnesses are
+    compared with the database as soon as they respond.
     """
 
-    def __init__(self, engine: sa.Engine, settings: Settings, now: Callable[[], datetime]) -> None:
+    def __init__(
+        self,
+        engine: sa.Engine,
+        settings: Settings,
+        now: Callable[[], datetime],
+        *,
+        unchecked: Sequence[str] = (),
+    ) -> None:
+        self._unchecked = unchecked
         self._engine = engine
         self._settings = settings
         self._now = now
@@ -68,6 +81,9 @@ class WitnessMonitor:
     def _run(self) -> None:
         while not self._stop.wait(_POLL_INTERVAL_S):
             try:
+                self._unchecked = record_witness_objections(
+                    self._engine, self._settings, self._now(), self._unchecked
+                )
                 run_witness_round(self._engine, self._settings, self._now)
             except AxisError as error:
                 if error.fault is FaultCategory.AXIS:

@@ -108,8 +108,8 @@ def _run_as_active_notary(
     term = ActiveNotary(engine, settings, holder=_get_process_identity(), now=now, elapsed=elapsed)
     _LOG.info("this notary is now active", extra={"epoch": term.epoch})
     # 2. Witnesses and time stamps are handled in a thread, so that their outages delay nothing
-    #    here.
-    with WitnessMonitor(engine, settings, now) as witnesses:
+    #    here. It starts after the history check, and completes it for unavailable witnesses.
+    with WitnessMonitor(engine, settings, now, unchecked=term.check_history()) as witnesses:
         while not stop.is_set():
             # 3. Order all pending entries, build the tree, sign and publish.
             placed = term.run_round()

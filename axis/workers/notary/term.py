@@ -88,7 +88,7 @@ class ActiveNotary:
         """
         # 1. Compare the database with every known checkpoint, before anything is added to it.
         if not self._is_checked:
-            self._check_history()
+            self.check_history()
         # 2. Choose the log. The log of a past year is completed and signed before the next one
         #    begins.
         log = self._open_current_log()
@@ -106,10 +106,11 @@ class ActiveNotary:
             if moved.taken < self._settings.notary.batch:
                 return placed
 
-    def _check_history(self) -> None:
+    def check_history(self) -> list[str]:
+        """Compare the database with all known checkpoints, and return the unavailable witnesses."""
         engine, now = self._engine, self._clock.check(signed_at=None)
         record_contradicting_files(engine, self._settings, now)
-        record_witness_objections(engine, self._settings, now)
+        unavailable = record_witness_objections(engine, self._settings, now)
         with transaction(engine) as connection:
             _require_no_stop(connection)
             latest = find_latest_log(connection)
@@ -124,6 +125,7 @@ class ActiveNotary:
                 if error.fault is FaultCategory.AXIS:  # entries are still added without the token
                     raise
         self._is_checked = True
+        return unavailable
 
     def _open_current_log(self) -> int:
         now = self._clock.check(signed_at=None)

@@ -6,6 +6,9 @@ import random
 import runpy
 import shutil
 import sqlite3
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -30,6 +33,7 @@ from axis.services.accounts.admin_actions import (
     decide_approval_request,
 )
 from axis.services.installation.key_files import create_notary_key, write_key_file
+from axis.services.ledger import cosigning
 from axis.services.ledger.gaps import list_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.rollback import find_rollback
@@ -48,7 +52,7 @@ from axis.store import ledger as store
 from axis.store.engine import transaction
 from axis.store.recovery import find_lost_period
 from axis.trust.roles import AdminRole
-from axis.workers.notary.process import sequence_pending_entries
+from axis.workers.notary.process import run_notary, sequence_pending_entries
 from tests.support.paths import CHECKOUT
 from tests.support.witness import SIGNER, Served
 from tests.workers.notary.test_readers import go, run
@@ -479,6 +483,37 @@ def test_a_witness_that_shows_no_checkpoint_still_stops_the_signing(machine, wit
     machine.queue()
     assert get_code(machine.sign) == "notary.rolled-back"
     assert get_tile_folder(machine.settings, 2026).read_checkpoint().split("\n")[1] == "1"
+
+
+@pytest.mark.parametrize("shows_checkpoint", [True, False])
+@pytest.mark.parametrize("days", [0, 3], ids=["same year", "next year"])
+def test_a_witness_that_returns_after_the_start_reveals_a_rollback(
+    machine, witness, monkeypatch, days, shows_checkpoint
+):
+    machine.sign()
+    machine.back_up()
+    machine.append()
+    machine.restore(files=True)
+    now, stop = machine.now + timedelta(days=days), threading.Event()
+    call_witness, failures = cosigning._call_witness, [(503, "", "")]
+
+    def respond(address, path, body, *timeout):
+        if failures:
+            return failures.pop()
+        if body is None and not shows_checkpoint:
+            return 404, "", ""
+        return call_witness(address, path, body, *timeout)
+
+    monkeypatch.setattr(cosigning, "_call_witness", respond)
+    start = time.monotonic()
+    clock = {"now": lambda: now + timedelta(seconds=time.monotonic() - start)}
+    with ThreadPoolExecutor(1) as pool:
+        notary = pool.submit(run_notary, machine.engine, machine.settings, stop, **clock)
+        try:
+            assert get_code(notary.result, timeout=60) == "notary.rolled-back"
+        finally:
+            stop.set()
+    assert machine.is_stopped
 
 
 def test_a_monitor_follows_a_new_year_and_reports_a_gap(machine):

@@ -279,22 +279,21 @@ def test_witnesses_that_are_away_are_an_alarm_and_delay_nothing(
 
 
 @pytest.mark.parametrize("size", [40, 50])
-@pytest.mark.parametrize("step", ["find_cosigned_size", "_request_cosignature"])
 def test_a_request_that_another_one_overtakes_is_no_conflict(
-    postgresql_engine, home, tmp_path, monkeypatch, step, size
+    engine, home, tmp_path, monkeypatch, size
 ):
-    engine, original = postgresql_engine, getattr(cosigning, step)
+    original = cosigning.send_request
 
-    def overtake(*arguments):
-        monkeypatch.setattr(cosigning, step, original)
+    def overtake(*arguments, **options):
+        monkeypatch.setattr(cosigning, "send_request", original)
         grow(engine, home, 40, size)
         run_witness_round(engine, settings, lambda: AT)
-        return original(*arguments)
+        return original(*arguments, **options)
 
     grow(engine, home, 0, 40)
     with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
         settings = watched(home, served, witness_quorum=1)
-        monkeypatch.setattr(cosigning, step, overtake)
+        monkeypatch.setattr(cosigning, "send_request", overtake)
         run_witness_round(engine, settings, lambda: AT)
         assert list_contradictions(served.records) == []
     with transaction(engine) as connection:
@@ -317,3 +316,12 @@ def test_cosigning_continues_after_an_unexpected_error(sqlite_engine, home, tmp_
     ):
         until(lambda: [log.size for log in list_witnessed_logs(served.records)] == [40])
         monitor.check()
+
+
+@pytest.mark.parametrize("size", ["9" * 5000, str(2**63), "\x1c1"], ids=len)
+def test_an_impossible_size_is_no_objection(sqlite_engine, home, served, monkeypatch, size):
+    grow(sqlite_engine, home, 0, 40)
+    monkeypatch.setattr(cosigning, "_call_witness", lambda *_: (409, "text/x.tlog.size", size))
+    grow(sqlite_engine, watched(home, served), 40, 50)
+    with transaction(sqlite_engine) as connection:
+        assert find_last_checkpoint(connection, 2026).size == 50
