@@ -6,7 +6,6 @@ import hashlib
 import logging
 import re
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
@@ -16,7 +15,7 @@ import sqlalchemy as sa
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
-from axis.ledger.merkle import build_consistency_proof
+from axis.ledger.merkle import build_consistency_proof, compute_root_hash, verify_consistency
 from axis.ledger.note import SignedNote, VerifierKey, parse_exact_note, parse_verifier_key
 from axis.ledger.tiles import TileNodes
 from axis.sections import ProxySettings
@@ -44,6 +43,11 @@ _MAX_RESPONSE_BYTES: Final = 100_000
 _MAX_REDIRECTS: Final = 10
 _SIZE_MEDIA_TYPE: Final = "text/x.tlog.size"
 _SIZE: Final = re.compile(r"\s*\d{1,18}\s*", re.ASCII)
+_TEMPORARY_STATUSES: Final = frozenset({429, 500, 502, 503, 504})
+
+
+class _WitnessDownError(WitnessUnusableError):
+    """Raised when a witness has neither accepted nor refused a request."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,7 +82,8 @@ def collect_cosignatures(
     """Ask witnesses to cosign the latest checkpoint and return its cosignature count.
 
     A witness that does not respond is logged and retried on the next call. Calls may overlap.
-    With ``ask_again``, a witness is asked even if its cosignature is already stored.
+    With ``ask_again``, a witness is asked even if its cosignature is already stored, and its
+    outage is raised.
 
     Raises:
         AxisError: ``notary.rolled-back`` or ``notary.rewritten``: a witness has objected.
@@ -98,6 +103,8 @@ def collect_cosignatures(
         try:
             line = _request_cosignature(witness, last, known, folder, log_key)
         except WitnessUnusableError as error:
+            if ask_again and isinstance(error, _WitnessDownError):
+                raise
             _LOG.warning(
                 "could not obtain a cosignature from a witness",
                 extra={"witness": witness.key.name, "code": error.code, "facts": error.facts},
@@ -109,7 +116,7 @@ def collect_cosignatures(
                 with transaction(engine) as connection:
                     if last.size < size <= (find_log_size(connection, log) or 0):
                         continue  # The entries exist. A later call proves their consistency.
-                    common = _find_common_position(connection, witness)
+                    common = _find_common_position(connection, witness, log)
                     record_objection(connection, log, size, name, now(), common)
             raise
         with transaction(engine) as connection:
@@ -131,7 +138,7 @@ def record_witness_objections(
     for text in settings.notary.witnesses if witnesses is None else witnesses:
         try:
             _compare_with_witness(engine, settings, parse_witness(text, settings.proxy), now)
-        except WitnessUnusableError:
+        except _WitnessDownError:
             unavailable.append(text)
     return unavailable
 
@@ -150,12 +157,12 @@ def _compare_with_witness(
                 notes[log] = note
         segment += 1
     with transaction(engine) as connection:
-        common, name = _find_common_position(connection, witness), witness.key.name
-        for note in notes.values():
+        for log, note in notes.items():
+            common, name = _find_common_position(connection, witness, log), witness.key.name
             record_contradiction(connection, settings, note, source=name, common=common, now=now)
     for log in logs:  # some witnesses answer only a request for a cosignature
         if log not in notes and get_segment(log) == get_segment(latest):
-            with suppress(AxisError):
+            try:
                 collect_cosignatures(
                     engine,
                     [witness],
@@ -165,12 +172,19 @@ def _compare_with_witness(
                     now=lambda: now,
                     ask_again=True,
                 )
+            except _WitnessDownError:
+                raise
+            except AxisError as error:  # any objection has been stored
+                extra = {"witness": witness.key.name, "code": error.code}
+                _LOG.warning("a witness did not confirm a log", extra=extra)
 
 
-def _find_common_position(connection: sa.Connection, witness: WitnessAddress) -> tuple[int, int]:
+def _find_common_position(
+    connection: sa.Connection, witness: WitnessAddress, max_log: int
+) -> tuple[int, int]:
     """Return the log and size of the last checkpoint that a witness is known to have cosigned."""
     for log in reversed(list_logs(connection)):
-        if size := find_cosigned_size(connection, log, witness.key.name):
+        if log <= max_log and (size := find_cosigned_size(connection, log, witness.key.name)):
             return log, size
     return 0, 0
 
@@ -179,8 +193,6 @@ def _fetch_checkpoint(witness: WitnessAddress, origin: str) -> str | None:
     """Return a witness's last checkpoint of a log, if it shows one that is named so."""
     path = f"{hashlib.sha256(origin.encode()).hexdigest()}/checkpoint"
     status, _, note = _call_witness(witness, path, None, _QUERY_TIMEOUT_S)
-    if status in (502, 503, 504):
-        raise WitnessUnusableError(name=witness.key.name, reason=str(status))
     return note if status == 200 and note.startswith(f"{origin}\n") else None
 
 
@@ -203,6 +215,8 @@ def _request_cosignature(
         # The witness may know a later checkpoint than we recorded, if we crashed before recording
         # it.
         proof = build_consistency_proof(nodes, known, last.size)
+        if proof:  # a proof from a damaged tile would look like a rewritten log
+            verify_consistency(known, last.size, proof, compute_root_hash(nodes, known), last.root)
         status, kind, response = _call_witness(
             witness, "add-checkpoint", encode_checkpoint_request(known, proof, last.note)
         )
@@ -221,7 +235,9 @@ def _request_cosignature(
     if status == 422:
         raise AxisError("notary.rewritten", size=known, where=witness.key.name)
     if status != 200:
-        raise WitnessUnusableError(name=witness.key.name, reason=f"{status} {response.strip()}")
+        raise WitnessUnusableError(
+            name=witness.key.name, reason=f"{status} {response.strip()[:200]}"
+        )
     note = parse_exact_note(last.note)
     try:
         lines = parse_exact_note(note.text + "\n" + response).signatures
@@ -252,6 +268,8 @@ def _call_witness(
             redirects=_MAX_REDIRECTS if body is None else 0,
         )
     except RequestFailedError as error:
-        raise WitnessUnusableError(name=witness.key.name, reason=str(error)) from error
+        raise _WitnessDownError(name=witness.key.name, reason=str(error)) from error
+    if response.status in _TEMPORARY_STATUSES:
+        raise _WitnessDownError(name=witness.key.name, reason=f"HTTP {response.status}")
     kind = response.headers.get("Content-Type", "").partition(";")[0].strip().lower()
     return response.status, kind, response.body.decode(errors="replace")

@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 from uuid import UUID
 
 import msgspec
@@ -495,16 +496,17 @@ def test_a_witness_that_returns_after_the_start_reveals_a_rollback(
     machine.append()
     machine.restore(files=True)
     now, stop = machine.now + timedelta(days=days), threading.Event()
-    call_witness, failures = cosigning._call_witness, [(503, "", "")]
+    send_request, failures = cosigning.send_request, [500]
 
-    def respond(address, path, body, *timeout):
-        if failures:
-            return failures.pop()
-        if body is None and not shows_checkpoint:
-            return 404, "", ""
-        return call_witness(address, path, body, *timeout)
+    def respond(url, *, body, **options):
+        is_hidden = body is None and not shows_checkpoint
+        if is_hidden or failures:
+            return SimpleNamespace(
+                status=404 if is_hidden else failures.pop(), headers={}, body=b""
+            )
+        return send_request(url, body=body, **options)
 
-    monkeypatch.setattr(cosigning, "_call_witness", respond)
+    monkeypatch.setattr(cosigning, "send_request", respond)
     start = time.monotonic()
     clock = {"now": lambda: now + timedelta(seconds=time.monotonic() - start)}
     with ThreadPoolExecutor(1) as pool:

@@ -325,3 +325,18 @@ def test_an_impossible_size_is_no_objection(sqlite_engine, home, served, monkeyp
     grow(sqlite_engine, watched(home, served), 40, 50)
     with transaction(sqlite_engine) as connection:
         assert find_last_checkpoint(connection, 2026).size == 50
+
+
+def test_a_damaged_tile_is_not_reported_as_a_rewritten_log(sqlite_engine, home, tmp_path):
+    grow(sqlite_engine, home, 0, 40)
+    with closing(Served(tmp_path, logs=[load_log_signer(home, 2026)])) as served:
+        settings = watched(home, served)
+        run_witness_round(sqlite_engine, settings, lambda: AT)
+        grow(sqlite_engine, home, 40, 50)
+        tile = home.path(home.notary.tiles) / "2026/tile/0/000.p/50"
+        tile.write_bytes(tile.read_bytes()[::-1])
+        with pytest.raises(AxisError, match=r"^ledger\.not-consistent:"):
+            run_witness_round(sqlite_engine, settings, lambda: AT)
+        assert list_contradictions(served.records) == []
+    with transaction(sqlite_engine) as connection:
+        assert list_open_contradictions(connection) == []
