@@ -177,6 +177,8 @@ def test_large_files_are_never_read_into_memory(
     jobs = []
 
     def create() -> None:
+        for part in jobs.pop().parts if jobs else ():  # each run must store the files again
+            (agent.places.bytes / part).unlink()
         now = datetime.now(UTC)
         jobs.append(create_send_job(drop, agent.settings, agent.places, agent.signer, now=now))
 
