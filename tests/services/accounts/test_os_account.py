@@ -112,3 +112,15 @@ def test_the_wrapper_lets_root_stay_root_for_backups(command):
 def test_the_sudoers_rule_is_valid():
     rule = CHECKOUT / "deploy" / "systemd" / "axis.sudoers"
     assert subprocess.run(["visudo", "-cqf", rule], check=False).returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("variables", "caller"), [({}, "root"), ({"SUDO_USER": "daemon"}, "daemon")]
+)
+def test_the_container_script_passes_the_caller_and_the_arguments(variables, caller, tmp_path):
+    (program := tmp_path / "axis").write_text('#!/bin/sh\necho "$SUDO_UID:$SUDO_USER:$2"\n')
+    program.chmod(0o755)
+    env = {"PATH": os.defpath, "EXEC": f"env -i PATH={tmp_path}:{os.defpath}", **variables}
+    words = [CHECKOUT / "deploy/container.sh", "--why", "a * b"]
+    printed = subprocess.check_output(words, env=env, text=True)
+    assert printed == f"{pwd.getpwnam(caller).pw_uid}:{caller}:a * b\n"

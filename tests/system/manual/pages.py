@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 from pathlib import Path
 from typing import Protocol
 
@@ -57,8 +58,17 @@ def follow(shell: Shell, page: str | Path, section: str = "", *, answers: str = 
     for block in blocks(PAGES / page, root_steps=shell.runs_root_steps, section=section):
         instead = _read_enrollment(shell) if "enrollment approve" in block else None
         instead = {"axis setup": f"axis setup {answers}"} if "axis setup" in block else instead
-        output += shell.follow(block, instead=instead)
+        is_current = shell.runs_root_steps and isinstance(page, str)
+        output += shell.follow(_sign_in(block) if is_current else block, instead=instead)
     return output
+
+
+def _sign_in(block: str) -> str:
+    """Make root's shell run a block as an ordinary administrator, or as root without a role."""
+    if block.startswith("# As an administrator:"):
+        rule = "echo 'Defaults !authenticate' > /etc/sudoers.d/no-passwords"
+        return f"{rule}\nrunuser -u hoa -- bash -euc {shlex.quote(block)}\n"
+    return f"caller=$SUDO_UID SUDO_UID=0\n{block}SUDO_UID=$caller\n"
 
 
 def resume_ledger(shell: Shell, approver: str = "1") -> None:
