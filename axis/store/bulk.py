@@ -11,6 +11,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.store.review import note_statement
 from axis.store.tables.base import METADATA
 
 
@@ -51,6 +52,7 @@ def _open_raw_cursor(connection: sa.Connection, statement: str) -> Iterator[Any]
     """
     from psycopg import RawCursor
 
+    note_statement(connection, statement)
     driver: Any = connection.connection.driver_connection
     try:
         with RawCursor(driver) as cursor:

@@ -12,7 +12,7 @@ import re
 import threading
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from functools import cache
 from importlib.resources import files
@@ -28,7 +28,7 @@ from axis.errors import AxisError, describe_io_error
 from axis.outages import end_outage, find_connection_problem
 from axis.store.bulk import get_driver_error_class
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
-from axis.store.review import ACTIVE_GUARD
+from axis.store.review import ACTIVE_GUARD, guard_transaction
 from axis.trust.file_modes import restrict_to_owner
 
 #: A connection that has been idle for this long is checked before its next use.
@@ -202,13 +202,14 @@ def transaction(engine: sa.Engine) -> Iterator[sa.Connection]:
         DatabaseUnavailableError: the database cannot be reached, or the connection was lost. It is
             unknown whether the transaction took effect, so the caller repeats the work (all work is
             idempotent).
+        AxisError: ``admin.unreviewed``: the active guard has not allowed a write.
         SchemaOutdatedError: the schema does not match this version.
     """
     try:
         with open_pooled_connection(engine) as connection, connection.begin():
-            yield connection
-            if (guard := ACTIVE_GUARD.get()) is not None and not guard.may_commit:
-                connection.rollback()
+            guard = ACTIVE_GUARD.get()
+            with guard_transaction(connection, guard) if guard else nullcontext():
+                yield connection
     except DBAPIError as error:
         _translate_database_error(engine, error)
         raise

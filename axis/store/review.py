@@ -7,13 +7,17 @@ a worker, a tool, or a command that needs no approval.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
+
+import sqlalchemy as sa
+
+from axis.errors import AxisError
 
 if TYPE_CHECKING:
-    import sqlalchemy as sa
-
     from axis.directory.change import DirectoryChange
     from axis.directory.scope import ProvinceScope
     from axis.directory.snapshot import Directory
@@ -26,7 +30,8 @@ class ChangeReviewer(Protocol):
     scope: ProvinceScope | None  #: the province to which the acting account is limited
     snapshot: Directory | None  #: a recent directory, which saves loading one
     console_account: str | None  #: the acting account, if it is a console account
-    may_commit: bool  #: while this is False, every transaction is rolled back
+    may_commit: bool  #: while this is False, a transaction that writes is an error
+    is_rehearsal: bool  #: every transaction is rolled back without an error
 
     def review(
         self,
@@ -38,6 +43,40 @@ class ChangeReviewer(Protocol):
 
 
 ACTIVE_GUARD: Final[ContextVar[ChangeReviewer | None]] = ContextVar("guard", default=None)
+_WRITES_OPTION: Final = "axis_writes"
+#: The verb and the table of a statement that writes, also within or after a ``WITH`` clause.
+_WRITE_PATTERN: Final = re.compile(
+    r'(?:^|[()])\s*(insert|update|delete|copy)\s+(?:or \w+ )?(?:into\s+|from\s+)?"?(\w+)'
+)
+
+
+@contextmanager
+def guard_transaction(connection: sa.Connection, guard: ChangeReviewer) -> Iterator[None]:
+    """Observe the statements of a transaction, and let it commit only if the guard allows them.
+
+    Raises:
+        AxisError: ``admin.unreviewed``: the transaction has written without a review.
+    """
+
+    def observe(_connection: object, cursor: Any, statement: str, *_: object) -> None:
+        if cursor.rowcount or cursor.description:  # SQLite counts returned rows only later
+            note_statement(connection, statement)
+
+    writes: set[str] = set()
+    connection.execution_options(**{_WRITES_OPTION: writes})
+    sa.event.listen(connection, "after_cursor_execute", observe)
+    yield
+    if writes and not (guard.may_commit or guard.is_rehearsal):
+        raise AxisError("admin.unreviewed", change=", ".join(sorted(writes)))
+    if guard.is_rehearsal or not guard.may_commit:
+        connection.rollback()
+
+
+def note_statement(connection: sa.Connection, statement: str) -> None:
+    """Add the writes of an SQL statement to those of a guarded transaction."""
+    if (writes := connection.get_execution_options().get(_WRITES_OPTION)) is not None:
+        for verb, table in _WRITE_PATTERN.findall(statement.lower()):
+            writes.add(f"{verb.replace('copy', 'insert')} {table}")
 
 
 def review_change(

@@ -68,6 +68,7 @@ class EffectGuard:
     command: AdminCommand | None = None  #: its account must have the roles that each effect needs
     now: datetime | None = None
     may_commit: bool = False
+    is_rehearsal: bool = False
     previewed: ChangeEffect | None = None  #: has just been checked, which is slow if it is large
     #: called with each effect that is within the scope; it raises to refuse the change
     accept: Callable[[sa.Connection, ChangeEffect], None] = lambda *_: None
@@ -141,7 +142,7 @@ class EffectGuard:
             raise _InterruptedError(effect)
 
         try:
-            with replace(self, may_commit=False, accept=interrupt).activate():
+            with replace(self, is_rehearsal=True, accept=interrupt).activate():
                 action()
         except _InterruptedError as interruption:
             return interruption.effect

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, Generic, Protocol, TypeVar
 
 from adapters.console.admin.actions import create_guard
@@ -110,7 +110,7 @@ def preview_change(
     if scope is not None:  # the directory may be newer than the request's scope
         scope = build_province_scope(directory, scope.province.office_id, request.now)
     engine, guard = request.installation.engine, create_guard(request, "office import")
-    with guard.activate():
+    with replace(guard, is_rehearsal=True).activate():
         unchecked = ChangeGuard(snapshot=directory, check=lambda *_: None)
         plan, _ = _call_service(request, service, unchecked, dry_run=True)
     table = get_table(plan) if get_table else None

@@ -1,0 +1,52 @@
+"""A write that the guard has not allowed is an error, except in a rehearsal."""
+
+import pytest
+import sqlalchemy as sa
+
+from axis.errors import AxisError
+from axis.services.accounts.guard import EffectGuard
+from axis.store.bulk import insert_rows
+from axis.store.engine import transaction
+from axis.store.records import upsert_record
+from axis.store.review import review_change
+from axis.store.tables.base import METADATA
+from tests.support.installation_template import read_rows
+
+RECORD = METADATA.tables["installation_record"]
+
+
+def list_writes(row):
+    return [
+        lambda c: upsert_record(c, "first", {"n": 2}),
+        lambda c: insert_rows(c, RECORD, [row | {"name": "copied"}]),
+        lambda c: c.execute(sa.insert(RECORD).values(row | {"name": "b"}).returning(RECORD)).all(),
+        lambda c: c.exec_driver_sql(
+            "with x as (select 1)\nUPDATE installation_record set name = name || 'x'"
+        ),
+        lambda c: c.execute(sa.delete(RECORD)),
+    ]
+
+
+def test_a_write_is_either_reviewed_and_stored_or_an_error(engine):
+    def run(*steps):
+        with transaction(engine) as connection:
+            for step in steps:
+                step(connection)
+
+    run(lambda c: upsert_record(c, "first", {"n": 1}))
+    for write in list_writes(read_rows(engine)[RECORD.name][0]):
+        before = read_rows(engine)[RECORD.name]
+        assert EffectGuard().rehearse(lambda write=write: run(write)) is None
+        with EffectGuard().activate():
+            with pytest.raises(AxisError) as caught:
+                run(write)
+            assert caught.value.code == "admin.unreviewed"
+            assert read_rows(engine)[RECORD.name] == before
+            run(review_change, write)
+        assert read_rows(engine).get(RECORD.name) != before
+
+
+def test_locks_and_statements_that_change_no_row_need_no_review(engine):
+    with EffectGuard().activate(), transaction(engine) as connection:
+        connection.execute(sa.select(RECORD).with_for_update(skip_locked=True))
+        connection.execute(sa.delete(RECORD).where(RECORD.c.name == "none"))
