@@ -102,7 +102,7 @@ class AmqpRequestHandler:
         require_reply_address(message)
         # 1. Check that the delivery may be fetched, and find its bytes.
         request = DeliveryBodyRequest(delivery_id=fetch.delivery_id, system_id=self._system_id)
-        found = await self._executors.body_requests.submit(request)
+        found = await self._executors.body_requests.submit(request, request.system_id)
         digest, size = found.digest, found.size_bytes
         if fetch.part is not None:
             part = await asyncio.to_thread(
@@ -141,7 +141,7 @@ class AmqpRequestHandler:
         request = DeliveryStepRequest(
             delivery_id=delivery_id, system_id=self._system_id, step=step, why=why
         )
-        delivery = await self._executors.step_requests.submit(request)
+        delivery = await self._executors.step_requests.submit(request, request.system_id)
         self._context.calls.record_step(self._system_id, step, self._context.clock())
         return delivery
 

@@ -25,6 +25,8 @@ from axis.settings import GatewaySettings
 #: A share queues this many requests for each of its places, for at most ``MAX_QUEUED_S``.
 QUEUED_PER_PLACE: Final = 8
 MAX_QUEUED_S: Final = 5.0
+#: A request with more items than this is too much work for an ordinary place.
+MAX_ITEMS_PER_PLACE: Final = 20
 #: Packages that are worked on at once, one for each system. Each is in memory meanwhile.
 MAX_OPEN_PACKAGES: Final = 4
 #: This work is slow, so its queue holds this many requests for this long (s).
@@ -54,10 +56,11 @@ class WorkKind(StrEnum):
     CONSOLE = "console"
     PACKAGE = "package"  #: the step of a request that works on a whole package
     SCAN = "scan"  #: the step of a request that goes through the whole directory
+    BULK = "bulk"  #: a request with more than ``MAX_ITEMS_PER_PLACE`` items
     OTHER = "other"
 
 
-_SLOW_STEPS: Final = (WorkKind.PACKAGE, WorkKind.SCAN)
+_SLOW_STEPS: Final = (WorkKind.PACKAGE, WorkKind.SCAN, WorkKind.BULK)
 
 
 class WorkShare:
@@ -171,8 +174,7 @@ def create_shares(settings: GatewaySettings) -> dict[WorkKind, WorkShare]:
         WorkKind.SUBMISSION: (working, settings.submitting),
         WorkKind.URGENT: (working // 2, downloads // 2),
         WorkKind.CONSOLE: (working // 4, downloads // 4),
-        WorkKind.PACKAGE: (MAX_OPEN_PACKAGES, 0),
-        WorkKind.SCAN: (MAX_OPEN_PACKAGES, 0),
+        **dict.fromkeys(_SLOW_STEPS, (MAX_OPEN_PACKAGES, 0)),
     }
     return {kind: WorkShare(kind, max(1, n), max(1, m)) for kind, (n, m) in sizes.items()}
 

@@ -14,7 +14,7 @@ from uuid import UUID
 
 import msgspec
 
-from adapters.gateway.admission import AdmissionTicket, WorkKind, get_ticket
+from adapters.gateway.admission import MAX_ITEMS_PER_PLACE, AdmissionTicket, WorkKind, get_ticket
 from adapters.gateway.arrivals import MailboxWatch
 from adapters.gateway.downloads import has_matching_etag, make_body_response
 from adapters.gateway.installation import CachedBodyInfo
@@ -207,7 +207,8 @@ async def confirm_deliveries(call: RestRequest) -> ApiResponse:
         )
     ids, system_id = request.delivery_ids, call.caller.system_id
     kinds = {call.installation.classify_request(system_id, key) for key in ids}
-    await get_ticket(call.scope).enter(kinds.pop() if len(kinds) == 1 else WorkKind.OTHER)
+    kind = kinds.pop() if len(kinds) == 1 else WorkKind.OTHER
+    await get_ticket(call.scope).enter(WorkKind.BULK if len(ids) > MAX_ITEMS_PER_PLACE else kind)
     began, confirmed = call.now, dict[UUID, StoredDelivery]()
     items = await asyncio.gather(*(_confirm_one(call, key, confirmed) for key in ids))
     if with_receipts:  # the confirmations are committed, whatever happens from here on

@@ -6,11 +6,13 @@ import asyncio
 import hashlib
 import random
 import threading
+import uuid
 
 import pytest
 
-from adapters.gateway import unpacking
+from adapters.gateway import installation, unpacking
 from adapters.gateway.admission import AdmissionTicket, WorkKind, create_shares
+from adapters.gateway.batching import BatchExecutor
 from adapters.gateway.installation import THREAD_POOL_SIZE
 from adapters.rest import composing
 from adapters.vxp import axis_backend
@@ -157,3 +159,52 @@ async def test_a_header_hashes_large_wrapped_files_without_storing_them(gateway,
     assert sum(written) < len(plain) // 10
     for number, content in enumerate(expected, 1):
         assert (await client.get(f"{package}/files/{number}")).content == content
+
+
+@pytest.mark.parametrize("seed", range(10))
+async def test_a_single_request_joins_the_next_batch_whatever_other_systems_have_queued(seed):
+    chance, batches = random.Random(seed), []
+
+    async def work(requests):
+        batches.append(requests)
+        return requests
+
+    sizes = [chance.randrange(1, 400) for _ in range(chance.randrange(1, 12))]
+    requests = [(str(system), n) for system, size in enumerate([*sizes, 1]) for n in range(size)]
+    executor = BatchExecutor(work)
+    assert await asyncio.gather(*(executor.submit(each, each[0]) for each in requests)) == requests
+    assert requests[-1] in batches[0]
+    assert max(map(len, batches)) <= 200
+    done = [each for batch in batches for each in batch]
+    assert sorted(done, key=lambda each: int(each[0])) == requests  # once, and in each one's order
+
+
+async def test_bulk_confirmations_queue_behind_each_other_only(gateway, monkeypatch):
+    apply, release, batches = installation.apply_step_requests, threading.Event(), []
+    submit, queued = gateway.installation.apply_delivery_step, []
+
+    def hold_batch(engine, sealer, requests, now):
+        batches.append([request.system_id for request in requests])
+        release.wait(60)
+        return apply(engine, sealer, requests, now=now)
+
+    def confirm(system, count):
+        ids = {"delivery_ids": [str(uuid.uuid4()) for _ in range(count)]}
+        return asyncio.create_task(gateway.of(system).post("/v1/deliveries/confirm", json=ids))
+
+    monkeypatch.setattr(installation, "apply_step_requests", hold_batch)
+    monkeypatch.setattr(
+        gateway.installation, "apply_delivery_step", lambda *a: queued.append(a[0]) or submit(*a)
+    )
+    try:
+        flood = [confirm("vpcp", 500) for _ in range(4)]
+        await wait_until(lambda: batches)
+        single = confirm("khac", 1)
+        await wait_until(lambda: "khac" in queued)
+        assert queued.count("vpcp") == 500
+    finally:
+        release.set()
+    answers = await asyncio.gather(single, *flood)
+    assert [len(answer.json()["items"]) for answer in answers] == [1, 500, 500, 500, 500]
+    assert "khac" in batches[1]
+    assert len(batches[1]) <= 51
