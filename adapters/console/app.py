@@ -14,7 +14,7 @@ from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from adapters.console.download_sender import DownloadSender
+from adapters.console.download_sender import MAX_STATIC_DOWNLOADS, DownloadSender
 from adapters.console.pages import PAGE_ROUTES, PageRoute
 from adapters.console.render import render_error_page
 from adapters.console.request import ConsoleRequest, parse_cookies
@@ -66,7 +66,9 @@ class ConsoleApp:
         )
         self._threads = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console")
         self._recorder = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console record")
-        self._downloads = DownloadSender(patience_s=installation.settings.gateway.body_s)
+        patience_s = installation.settings.gateway.body_s
+        self._downloads = DownloadSender(patience_s=patience_s)
+        self._static_downloads = DownloadSender(patience_s=patience_s, places=MAX_STATIC_DOWNLOADS)
         self._terms = get_session_timeouts(installation.settings)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -98,7 +100,11 @@ class ConsoleApp:
             response = self._build_error_response(request, error)
         if isinstance(response, FileDownload):
             render_error = partial(self._build_error_response, request)
-            await self._downloads.send(response, receive, send, render_error, with_body=with_body)
+            sender = self._static_downloads if response.is_static else self._downloads
+            account = request.signed_in.name if request.signed_in else None
+            await sender.send(
+                response, receive, send, render_error, with_body=with_body, account=account
+            )
         else:
             await response.send(send, with_body=with_body)
 

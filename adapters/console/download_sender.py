@@ -8,8 +8,10 @@ import tempfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
+from weakref import WeakValueDictionary
 
 from starlette.types import Receive, Send
 
@@ -25,20 +27,33 @@ from axis.errors import AxisError, FaultCategory
 PREPARE_THREADS: Final = 2
 #: Maximum number of downloads that are queued, being prepared or being sent in one process.
 MAX_DOWNLOADS: Final = 8
+#: The same for existing files, such as the installer, which have places of their own.
+MAX_STATIC_DOWNLOADS: Final = 32
+#: One account may use this many places of each kind, and one thread.
+MAX_ACCOUNT_DOWNLOADS: Final = 2
 _RETRY_AFTER_S: Final = 30
 _CHUNK_BYTES: Final = 256 * 1024
 
 ErrorRenderer = Callable[[Exception], ConsoleResponse]
 
 
+@dataclass
+class _AccountShare:
+    """The number of an account's downloads, and its turn to prepare a file."""
+
+    active: int = 0
+    turn: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+
 class DownloadSender:
     """Prepares and sends the downloads of one process, and limits their number."""
 
-    def __init__(self, *, patience_s: float) -> None:
+    def __init__(self, *, patience_s: float, places: int = MAX_DOWNLOADS) -> None:
         """Initialize the sender. A client that reads nothing for ``patience_s`` is dropped."""
         self._patience_s = patience_s
         self._threads = ThreadPoolExecutor(PREPARE_THREADS, thread_name_prefix="console download")
-        self._active = 0
+        self._free = places
+        self._shares = WeakValueDictionary[str, _AccountShare]()
 
     async def send(
         self,
@@ -48,16 +63,19 @@ class DownloadSender:
         render_error: ErrorRenderer,
         *,
         with_body: bool = True,
+        account: str | None = None,
     ) -> None:
         """Prepare a file and send it, or send an error page. The file is deleted in any case."""
-        if self._active >= MAX_DOWNLOADS:
-            busy = AxisError("http.too-many", retry_after_s=_RETRY_AFTER_S)
+        share = self._shares.setdefault(account, _AccountShare()) if account else _AccountShare()
+        if (is_used_up := share.active >= MAX_ACCOUNT_DOWNLOADS) or not self._free:
+            code = "console.too-many-downloads" if is_used_up else "http.too-many"
+            busy = AxisError(code, count=share.active, retry_after_s=_RETRY_AFTER_S)
             await render_error(busy).send(send, with_body=with_body)
             return
         job = DownloadJob(Path(tempfile.mkdtemp(prefix="axis-download-")))
-        self._active += 1
-        work = self._threads.submit(_prepare_file, download, job, render_error)
-        prepared = asyncio.wrap_future(work)
+        self._free -= 1
+        share.active += 1
+        prepared = asyncio.create_task(self._prepare(download, job, render_error, share))
         disconnected = asyncio.create_task(_wait_for_disconnect(receive))
         try:
             await asyncio.wait((prepared, disconnected), return_when=asyncio.FIRST_COMPLETED)
@@ -76,15 +94,36 @@ class DownloadSender:
                     await self._send_content(result, send, disconnected)
                 await send({"type": "http.response.body"})
         finally:
-            self._active -= 1
             job.cancelled.set()
             disconnected.cancel()
-            prepared.cancel()
-            # A running thread may still write to the folder, so it is deleted after the thread.
-            work.add_done_callback(lambda _: shutil.rmtree(job.folder, ignore_errors=True))
+            # A running thread may still write to the folder, and its work still counts.
+            if prepared.cancel():
+                prepared.add_done_callback(lambda _: self._release(job, share))
+            else:
+                self._release(job, share)
+
+    async def _prepare(
+        self,
+        download: FileDownload,
+        job: DownloadJob,
+        render_error: ErrorRenderer,
+        share: _AccountShare,
+    ) -> Path | ConsoleResponse:
+        async with share.turn:
+            work = self._threads.submit(_prepare_file, download, job, render_error)
+            try:
+                return await asyncio.wrap_future(work)
+            finally:
+                if not work.done() and not work.cancel():  # a running thread cannot be interrupted
+                    await asyncio.wrap_future(work)
+
+    def _release(self, job: DownloadJob, share: _AccountShare) -> None:
+        self._free += 1
+        share.active -= 1
+        shutil.rmtree(job.folder, ignore_errors=True)
 
     async def _send_content(self, path: Path, send: Send, disconnected: asyncio.Task[None]) -> None:
-        with await asyncio.to_thread(path.open, "rb") as file:
+        with path.open("rb") as file:
             while not disconnected.done():
                 chunk = await asyncio.to_thread(file.read, _CHUNK_BYTES)
                 if not chunk:
@@ -100,7 +139,8 @@ def _prepare_file(
     try:
         return download.prepare(job)
     except Exception as error:
-        job.raise_if_cancelled()
+        if job.cancelled.is_set():
+            return ConsoleResponse()  # nobody is waiting for it
         if isinstance(error, AxisError) and error.fault is FaultCategory.INPUT:
             return (download.render_error or render_error)(error)
         return render_error(error)

@@ -42,4 +42,6 @@ def download_installer(request: ConsoleRequest) -> FileDownload:
     """Stream the installer from its folder."""
     if (installer := find_installer(request)) is None:
         raise AxisError("console.installer-missing")
-    return FileDownload(prepare=lambda _: installer.path, media="application/octet-stream")
+    return FileDownload(
+        prepare=lambda _: installer.path, media="application/octet-stream", is_static=True
+    )

@@ -33,6 +33,7 @@ HTTP_STATUS_BY_CODE: Final[Mapping[str, int]] = {
     "enrollment.used": 409,
     "console.enrollment-unknown": 404,
     "console.installer-missing": 404,
+    "console.too-many-downloads": 429,
     "console.file-too-large": 413,
     "http.body-too-large": 413,
     "http.compressed": 415,

@@ -90,6 +90,7 @@ class FileDownload:
     headers: tuple[tuple[str, str], ...] = ()
     #: renders an input error of ``prepare``, for example in the form; default: the error page
     render_error: Callable[[AxisError], ConsoleResponse] | None = None
+    is_static: bool = False  #: the file exists already, and is the same for all users
 
 
 def redirect(where: str, *headers: tuple[str, str]) -> ConsoleResponse:

@@ -20,12 +20,12 @@ CONTENT = bytes(range(256)) * 4096
 class Client:
     """The client's side of one ASGI request."""
 
-    def __init__(self, sender: DownloadSender, download: FileDownload, *, reads: bool = True):
+    def __init__(self, sender: DownloadSender, download: FileDownload, *, reads=True, account=None):
         self.messages: list[Message] = []
         self.gone = asyncio.Event()
         self._reads = reads
         self.finished = asyncio.create_task(
-            sender.send(download, self._receive, self._send, render_code)
+            sender.send(download, self._receive, self._send, render_code, account=account)
         )
 
     async def _receive(self) -> Message:
@@ -123,3 +123,32 @@ async def test_only_input_errors_return_to_the_form() -> None:
         client = Client(DownloadSender(patience_s=30), download)
         await client.finished
         assert client.chunks == [expected]
+
+
+async def test_one_account_takes_neither_all_places_nor_all_threads_even_if_it_reconnects() -> None:
+    sender, started, release = DownloadSender(patience_s=30), [], threading.Event()
+
+    def ignore_cancellation(job: DownloadJob) -> Path:
+        started.append(job)
+        release.wait(60)
+        return Path(__file__)
+
+    slow = FileDownload(prepare=ignore_cancellation, media="text/plain")
+    try:
+        for _ in range(3):
+            flood = [Client(sender, slow, account="a") for _ in range(MAX_DOWNLOADS)]
+            other = Client(sender, Producer().download, account="b")
+            await other.finished
+            assert b"".join(other.chunks) == CONTENT
+            assert flood[-1].chunks == [b"console.too-many-downloads"]
+            await wait_until(lambda: bool(started))
+            for client in flood:
+                client.gone.set()
+                await client.finished
+        assert len(started) == 1
+    finally:
+        release.set()
+    await wait_until(lambda: not started[0].folder.exists())
+    again = Client(sender, Producer().download, account="a")
+    await again.finished
+    assert b"".join(again.chunks) == CONTENT

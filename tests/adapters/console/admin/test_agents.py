@@ -1,5 +1,6 @@
 """The console offers the agent's installer, and shows the state of the enrolled agents."""
 
+import asyncio
 import hashlib
 import os
 from datetime import timedelta
@@ -75,6 +76,39 @@ def test_the_newest_installer_is_offered_beside_each_bundle(console, folder):
     assert installer.exists()
     registrar.session = ""
     assert registrar.get("/installer").find("//input[@type='password']")
+
+
+async def test_stalled_installer_downloads_block_neither_accounts_nor_other_files(console, folder):
+    folder.mkdir()
+    (folder / "agent.exe").write_bytes(b"MZ")
+    stalled, heads = [], asyncio.Queue()
+
+    async def read_only_head(message):
+        await (heads.put(message["status"]) if "status" in message else asyncio.Event().wait())
+
+    async def start(client, path):
+        cookie = (b"cookie", f"axis-console={client.session}".encode())
+        scope = {
+            "method": "GET",
+            "path": path,
+            "query_string": b"",
+            "headers": [cookie],
+            "state": {},
+        }
+        stalled.append(
+            asyncio.create_task(console.app(scope, asyncio.Event().wait, read_only_head))
+        )
+        return await heads.get()
+
+    try:
+        for name in "abcde":
+            client = console.sign_in(name * 3, "auditor")
+            assert [await start(client, "/installer") for _ in range(3)] == [200, 200, 429]
+        assert await start(client, "/search/download") == 200
+    finally:
+        for task in stalled:
+            task.cancel()
+        await asyncio.wait(stalled)
 
 
 def test_a_province_finds_its_agents_that_need_attention(console, folder):
