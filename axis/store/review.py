@@ -8,7 +8,7 @@ a worker, a tool, or a command that needs no approval.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Protocol
@@ -41,6 +41,9 @@ class ChangeReviewer(Protocol):
     ) -> None:
         """Return if the change may be written, and raise otherwise."""
 
+    def require_approved(self, commands: Collection[str]) -> None:
+        """Raise if the effects of these commands need an approval that the action lacks."""
+
 
 ACTIVE_GUARD: Final[ContextVar[ChangeReviewer | None]] = ContextVar("guard", default=None)
 _WRITES_OPTION: Final = "axis_writes"
@@ -48,6 +51,24 @@ _WRITES_OPTION: Final = "axis_writes"
 _WRITE_PATTERN: Final = re.compile(
     r'(?:^|[()])\s*(insert|update|delete|copy)\s+(?:or \w+ )?(?:into\s+|from\s+)?"?(\w+)'
 )
+#: Write → the command that has this effect, whatever the action has declared. The commands of a
+#: directory change are derived from its facts.
+_COMMAND_BY_WRITE: Final = {
+    "insert signature_policy": "policy signing",
+    "update signature_policy": "policy signing",
+    "delete signature_policy": "policy signing",
+    "insert certificate": "cert register",
+    "insert certificate_binding": "cert register",
+    "update certificate": "cert revoke",
+    "insert access_token": "system token new",
+    "insert access_secret": "system secret new",
+    "insert access_certificate": "system certificate bind",
+    "insert dossier_grant": "system dossiers grant",
+    "insert enrollment": "enrollment new",
+    "insert console_account": "console account add",
+    "insert peer": "peer add",
+    "insert webhook": "system webhook set",
+}
 
 
 @contextmanager
@@ -55,7 +76,7 @@ def guard_transaction(connection: sa.Connection, guard: ChangeReviewer) -> Itera
     """Observe the statements of a transaction, and let it commit only if the guard allows them.
 
     Raises:
-        AxisError: ``admin.unreviewed``: the transaction has written without a review.
+        AxisError: ``admin.unreviewed``: the transaction has written without a review or approval.
     """
 
     def observe(_connection: object, cursor: Any, statement: str, *_: object) -> None:
@@ -70,6 +91,8 @@ def guard_transaction(connection: sa.Connection, guard: ChangeReviewer) -> Itera
         raise AxisError("admin.unreviewed", change=", ".join(sorted(writes)))
     if guard.is_rehearsal or not guard.may_commit:
         connection.rollback()
+    else:
+        guard.require_approved({_COMMAND_BY_WRITE[w] for w in writes if w in _COMMAND_BY_WRITE})
 
 
 def note_statement(connection: sa.Connection, statement: str) -> None:
@@ -85,6 +108,12 @@ def review_change(
     """Submit a planned change to the active guard, which raises to refuse it."""
     if (guard := ACTIVE_GUARD.get()) is not None:
         guard.review(connection, change, rights)
+
+
+def review_sending() -> None:
+    """Raise ``admin.unreviewed`` if the current action lacks an approval to send packages."""
+    if (guard := ACTIVE_GUARD.get()) is not None:
+        guard.require_approved(["send"])
 
 
 def get_acting_scope() -> ProvinceScope | None:

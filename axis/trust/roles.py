@@ -144,7 +144,13 @@ CONSOLE_PREFIX: Final = "console:"
 _CREDENTIAL_COMMANDS: Final = frozenset({"console account add", "console account reset"})
 _ALWAYS_APPROVED: Final = ("notary rotate", "recovery resume", "recovery dismiss")
 #: Commands that also do the work of others.
-_INCLUDED: Final = {"retry": ("release",), "system provision": ("system secret new",)}
+_INCLUDED: Final = {
+    "retry": ("release",),
+    "system provision": ("system secret new",),
+    "peer check": ("send",),
+    "attachment block": ("park",),
+    "alert set": ("alert test",),
+}
 
 
 def has_role(roles: Mapping[str, Collection[AdminRole]], account: str, role: AdminRole) -> bool:

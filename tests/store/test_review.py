@@ -1,15 +1,20 @@
 """A write that the guard has not allowed is an error, except in a rehearsal."""
 
+from datetime import UTC, datetime
+
 import pytest
 import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.services.accounts.guard import EffectGuard
+from axis.services.packages.sending import send_packages
 from axis.store.bulk import insert_rows
 from axis.store.engine import transaction
 from axis.store.records import upsert_record
 from axis.store.review import review_change
 from axis.store.tables.base import METADATA
+from axis.store.trust import save_signature_policy
+from axis.trust.registry import SignaturePolicy
 from tests.support.installation_template import read_rows
 
 RECORD = METADATA.tables["installation_record"]
@@ -50,3 +55,21 @@ def test_locks_and_statements_that_change_no_row_need_no_review(engine):
     with EffectGuard().activate(), transaction(engine) as connection:
         connection.execute(sa.select(RECORD).with_for_update(skip_locked=True))
         connection.execute(sa.delete(RECORD).where(RECORD.c.name == "none"))
+
+
+def test_an_undeclared_write_or_package_does_not_avoid_its_rule(engine):
+    now, weak = datetime.now(UTC), SignaturePolicy.LEGACY_UNSIGNED
+
+    def allow_unsigned():
+        with transaction(engine) as connection:
+            review_change(connection)
+            save_signature_policy(connection, "a", weak, until=now, reason="-", at=now)
+
+    def send():
+        send_packages(engine, None, [], timeout_s=0, clock=lambda: now)
+
+    for rule, action in (("policy", allow_unsigned), ("send", send)):
+        with EffectGuard(rules=[rule]).activate(), pytest.raises(AxisError) as caught:
+            action()
+        assert caught.value.code == "admin.unreviewed"
+    assert "signature_policy" not in read_rows(engine)

@@ -67,6 +67,7 @@ class RandomUser:
                 arguments += [value] if is_argument else [parameter.opts[0], value]
         result = call(axis, *words.split(), *arguments)
         assert isinstance(result.exception, AxisError | SystemExit | None), result.exc_info
+        assert getattr(result.exception, "code", "") != "admin.unreviewed", result.exception
         if result.exit_code == 0:
             self.done[words] += 1
             self.log.append((words, arguments))

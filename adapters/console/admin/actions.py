@@ -82,6 +82,8 @@ class PlannedAction:
     def apply(self) -> ActionResult:
         """Make the change, unless its effect is no longer the planned one."""
         guard = replace(create_guard(self.request, self.form.command), previewed=self.effect)
+        if not self.needs_approval:
+            guard.rules = self.request.installation.settings.people.two_persons
         with guard.expect(self.digest):
             result = self.plan.apply()
         self.request.installation.offices.expire()  # the next page must show the change

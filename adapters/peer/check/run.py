@@ -19,7 +19,7 @@ from axis.errors import AxisError, Lang
 from axis.services.installation.records import load_record, save_record
 from axis.services.installation.resources import open_sealer
 from axis.services.peers.check_offices import CheckOffices, list_recent_senders
-from axis.services.peers.links import PeerRecord
+from axis.services.peers.links import PeerRecord, review_sending
 from axis.services.peers.vxp_held import forget_held_items
 from axis.settings import Settings
 
@@ -35,6 +35,7 @@ def run_check(
     engine: sa.Engine, settings: Settings, peer: PeerRecord, offices: CheckOffices, timeout_s: float
 ) -> Observations:
     """Exchange the test packages, and save the report or the error."""
+    review_sending()
     sealer, senders = open_sealer(settings), partial(list_recent_senders, engine, peer.system_id)
 
     async def exchange() -> Observations:
@@ -65,6 +66,7 @@ def start_check(
         with suppress(AxisError):  # it has been saved
             run_check(engine, settings, peer, offices, _TIMEOUT_S)
 
+    review_sending()  # the thread has no guard
     if not load_last_check(engine, peer).get("is_running"):
         _save(engine, peer)
         Thread(target=run, name="peer check", daemon=True).start()

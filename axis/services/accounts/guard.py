@@ -6,7 +6,7 @@ effect on the locked directory, so nothing can change between the check and the 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -69,6 +69,7 @@ class EffectGuard:
     now: datetime | None = None
     may_commit: bool = False
     is_rehearsal: bool = False
+    rules: Sequence[str] = ()  #: ``[people] two_persons``, as long as the action has no approval
     previewed: ChangeEffect | None = None  #: has just been checked, which is slow if it is large
     #: called with each effect that is within the scope; it raises to refuse the change
     accept: Callable[[sa.Connection, ChangeEffect], None] = lambda *_: None
@@ -87,8 +88,15 @@ class EffectGuard:
             else load_latest_directory(connection)
         )
         check = self._prepare_check(connection, directory, change or DirectoryChange(), rights)
-        self.accept(connection, check())
+        self.accept(connection, effect := check())
+        if self.rules:
+            self.require_approved(effect.commands)
         self.may_commit = True
+
+    def require_approved(self, commands: Collection[str]) -> None:
+        """Raise if the effects of these commands need an approval that the action lacks."""
+        if self.rules and requires_approval(commands, self.rules):
+            raise AxisError("admin.unreviewed", change=", ".join(sorted(commands)))
 
     def preview(
         self, engine: sa.Engine, directory: Directory, change: DirectoryChange
@@ -216,9 +224,13 @@ def _guard_command(
             if not record_if_approved(connection, sealer, bound, is_protected, effect.now):
                 raise _InterruptedError(effect)
             recorded.append(is_protected)
+        if is_protected:
+            guard.rules = ()
 
+    unmet = () if any(recorded) else rules
+    guard = EffectGuard(command=command, may_commit=True, rules=unmet, accept=accept)
     try:
-        with EffectGuard(command=command, may_commit=True, accept=accept).activate():
+        with guard.activate():
             yield
     except _InterruptedError as interruption:
         effect = interruption.effect

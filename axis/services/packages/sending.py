@@ -18,6 +18,7 @@ from axis.services.packages.waiting import record_pending_packages, wait_for_ver
 from axis.settings import Settings
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
+from axis.store.review import review_sending
 
 
 def send_packages(
@@ -50,6 +51,7 @@ def send_packages(
             send all again.
         BusUnavailableError, DatabaseUnavailableError: it is unknown what was accepted; send again.
     """
+    review_sending()
     since = clock()
     # 1. Store the bodies and publish the notices. For the effects of a crash, see
     #    :mod:`axis.services.packages.intake`.

@@ -22,6 +22,7 @@ from axis.directory.snapshot import Directory
 from axis.directory.systems import plan_system_registration
 from axis.directory.values import ReceiveMethod, to_micros
 from axis.errors import AxisError
+from axis.services.systems.policies import describe_signature_policy
 from axis.store.directory_changes import insert_directory_change, open_directory_for_change
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
@@ -35,7 +36,7 @@ from axis.store.peers import (
     save_peer_response,
     select_peers,
 )
-from axis.store.review import review_change
+from axis.store.review import review_change, review_sending
 from axis.store.systems import save_last_requests
 from axis.store.trust import save_signature_policy, select_weak_system_ids
 from axis.store.vxp_links import count_possible_duplicates, select_held_items
@@ -49,6 +50,7 @@ __all__ = [
     "list_peer_links",
     "list_peers",
     "record_link_status",
+    "review_sending",
 ]
 
 #: Possible duplicates are reported for this long.
@@ -57,6 +59,10 @@ DUPLICATE_PERIOD: Final = timedelta(days=30)
 _LIST_COMMANDS: Final = (
     *("office import", "office move", "office recode", "office rename"),
     *("group set", "system dossiers grant"),
+)
+_PRIVATE_CA: Final = BilingualText(
+    vi="Một CA riêng được tin cậy để xác thực máy chủ của {}.",
+    en="A private CA is trusted to identify the server of {}.",
 )
 
 
@@ -86,8 +92,14 @@ def add_peer(
         known = [other for other in select_peers(connection) if other.system_id == system_id]
         if any(other.protocol != peer.protocol for other in known):
             raise AxisError("peer.options", protocol=known[0].protocol)
-        is_weak = bool(unsigned) or system_id in select_weak_system_ids(connection, peer.added_at)
-        system, rights = directory.get_system(system_id), _describe_link(directory, peer, is_weak)
+        is_weak = system_id in select_weak_system_ids(connection, peer.added_at)
+        system, policy = directory.get_system(system_id), SignaturePolicy.LEGACY_UNSIGNED
+        rights = list(_describe_link(directory, peer, is_weak))
+        if unsigned:
+            rights.append(describe_signature_policy(system_id, policy))
+        if peer.ca_file and all(other.ca_file != peer.ca_file for other in known):
+            text = _PRIVATE_CA.map(lambda each: each.format(system_id))
+            rights.append(RightChange(commands=("cert trust",), text=text))
         if system is None:
             plan = plan_system_registration(
                 directory, system_id, name=name, receives_by=ReceiveMethod.PEER, connected=True
@@ -105,7 +117,7 @@ def add_peer(
             review_change(connection, *rights)
         save_peer(connection, peer)
         if unsigned:
-            policy, (until, reason) = SignaturePolicy.LEGACY_UNSIGNED, unsigned
+            until, reason = unsigned
             save_signature_policy(
                 connection, system_id, policy, until=until, reason=reason, at=peer.added_at
             )

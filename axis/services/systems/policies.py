@@ -84,16 +84,21 @@ def set_signature_policy(
     with transaction(engine) as connection:
         if not has_system(connection, system_id):
             raise AxisError("system.unknown", system_id=system_id)
-        text = BilingualText(
-            vi=f"Hệ thống {system_id} áp dụng chính sách chữ ký {policy}.",
-            en=f"The system {system_id} gets the signature policy {policy}.",
-        )
-        # A weak policy admits signers that no registered certificate identifies.
-        commands = ("policy signing" if policy is SignaturePolicy.STRICT else "cert register",)
-        review_change(connection, RightChange(commands=commands, text=text, key=text.en))
+        review_change(connection, describe_signature_policy(system_id, policy))
         trust.save_signature_policy(
             connection, system_id, policy, until=until, reason=reason, at=now
         )
+
+
+def describe_signature_policy(system_id: str, policy: SignaturePolicy) -> RightChange:
+    """Return the effect of giving a system a signature policy."""
+    text = BilingualText(
+        vi=f"Hệ thống {system_id} áp dụng chính sách chữ ký {policy}.",
+        en=f"The system {system_id} gets the signature policy {policy}.",
+    )
+    # A weak policy admits signers that no registered certificate identifies.
+    weak = () if policy is SignaturePolicy.STRICT else ("cert register",)
+    return RightChange(commands=("policy signing", *weak), text=text, key=text.en)
 
 
 def list_signature_policies(engine: sa.Engine) -> list[SystemSignaturePolicy]:

@@ -24,6 +24,7 @@ from axis.trust.effects import ChangeEffect
 from tests.support import two_provinces as two
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41
+from tests.support.ports import REFUSING
 from tests.support.system_admin import EnrollingAgent, as_upload, read_directory
 
 APPROVALS, REGISTER = "/admin/approvals", "/admin/certificate/register"
@@ -68,6 +69,19 @@ def test_a_command_with_a_protected_effect_waits_too(country, tmp_path):
         ).exit_code
         == 0
     )
+
+
+def test_a_link_is_checked_or_given_a_private_ca_only_with_approval(country, tmp_path):
+    axis, ca = country.world.axis, tmp_path / "ca.pem"
+    ca.write_bytes(as_upload(country.client.certificate)["file"][1])
+    add = "peer", "add", "vdxp", "--protocol", "vxp", "--system-id", "x", "--token-file", "none"
+    add += "--url", f"http://127.0.0.1:{REFUSING}"
+    country.require_approval("send", "cert")
+    assert call(axis, *add).exit_code == 0
+    for words in ((*add, "--ca", str(ca)), ("peer", "check", "vdxp", "--yes")):
+        assert call(axis, *words).exception.code == "admin.approval-needed"
+    page = country.sign_in("op-quoc-gia").preview("/admin/peer/check", codes="H41.1 H14.1")
+    assert page.confirm().status == 202
 
 
 def test_an_enrollment_needs_the_approval_of_its_certificate(country):

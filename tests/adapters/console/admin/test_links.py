@@ -87,8 +87,9 @@ def test_a_link_needs_the_address_of_an_api(hoa, url):
     assert hoa.preview("/admin/peer/add", **LINK | {"url": url}).codes == ["peer.url"]
 
 
-def test_unsigned_packages_need_approval_in_whichever_form_they_are_allowed(console, hoa):
-    console.require_approval("cert register")
+@pytest.mark.parametrize("rule", ["cert register", "policy"])
+def test_unsigned_packages_need_approval_in_whichever_form_they_are_allowed(console, hoa, rule):
+    console.require_approval(rule)
     assert hoa.preview("/admin/peer/add", **LINK).confirm().status == 202
     assert list_peers(console.axis.engine) == []
     hoa.carry_out("/admin/peer/add", **LINK, until="")

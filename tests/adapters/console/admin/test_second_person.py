@@ -72,6 +72,14 @@ def list_rights(country):
         },
         "cert": select("certificate_binding", "certificate_sha256", "office_id")
         | {policy for policy in policies if policy[-1] != "strict"},
+        "policy": policies,
+        "office rename": {
+            row
+            for row in select("office_name", "office_id", "name")
+            if directory.get_record(row[1]).codes[0].code in two.A_OFFICES
+        },
+        "system dossiers": select("dossier_grant", "system_id", "office_id"),
+        "enrollment": select("enrollment", "id"),
         "system token": select("access_token", "id"),
         "system secret": select("access_secret", "id"),
         "system certificate": select("access_certificate", "certificate_sha256", "system_id"),
@@ -103,7 +111,14 @@ def grant(country, *roles):
 @pytest.mark.slow_after(1)
 @pytest.mark.system
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.parametrize("rules", [("system assign", "cert"), ("group", "system")])
+@pytest.mark.parametrize(
+    "rules",
+    [
+        ("system assign", "cert"),
+        ("group", "system"),
+        ("policy", "office rename", "enrollment", "system dossiers"),
+    ],
+)
 def test_nobody_grants_a_protected_right_alone(country, rules, seed):
     grant(country, "registrar", "keeper")
     country.require_approval(*rules)
