@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import os
 from typing import TYPE_CHECKING, Any, Final
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import parse_qs, quote, urlsplit
 
 import msgspec
 from msgspec.structs import replace
 
 from axis.errors import AxisError
+from axis.privileges import act_as_owner
 from axis.proxy import ISOLATION, is_loopback_host
 
 if TYPE_CHECKING:
@@ -45,7 +46,8 @@ def isolate_if_drill(settings: Settings) -> Settings:
         return settings
     ISOLATION.set()
     try:
-        marker = msgspec.json.decode(path.read_bytes())
+        with act_as_owner(path):
+            marker = msgspec.json.decode(path.read_bytes())
         return build_drill_settings(settings, DrillMarker(**marker))
     except (OSError, TypeError, ValueError) as error:
         raise AxisError("settings.invalid", source=str(path), reason=str(error)) from error
@@ -55,7 +57,8 @@ def build_drill_settings(settings: Settings, marker: DrillMarker) -> Settings:
     """Replace production's signing keys, its servers, and the folders that it may share."""
     broker, management = settings.amqp.url, settings.hub.management
     if broker == marker.production_broker or not _is_local(broker):
-        broker = f"amqp://{BROKER_NAME}:{marker.broker_password}@127.0.0.1:5672/{BROKER_NAME}"
+        password = quote(marker.broker_password, safe="")
+        broker = f"amqp://{BROKER_NAME}:{password}@127.0.0.1:5672/{BROKER_NAME}"
         management = ""
     clamd, schedule = settings.attachments.clamd, settings.reports.schedule
     changes: dict[str, dict[str, Any]] = {

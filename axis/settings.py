@@ -22,6 +22,7 @@ import msgspec
 from axis.drill import ORIGIN_PREFIX, isolate_if_drill
 from axis.errors import AxisError
 from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
+from axis.privileges import act_as_owner
 from axis.proxy import parse_proxy_setting
 from axis.sections import (
     AccessSettings,
@@ -456,6 +457,12 @@ def find_settings_file() -> Path | None:
     return next((place for place in candidates if place.is_file()), None)
 
 
+def list_settings_variables() -> dict[str, str]:
+    """Return the environment variables that override the settings file."""
+    names = {name for name in os.environ if name.startswith("AXIS_")} - _COMMAND_VARIABLES
+    return {name: os.environ[name] for name in names}
+
+
 def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:
     """Load the settings from ``path``, ``$AXIS_CONFIG`` or ``axis.toml``, in this order.
 
@@ -465,26 +472,20 @@ def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:
     Raises:
         AxisError: ``settings.invalid``: the file cannot be read, or contains an unknown key.
     """
-    chosen = path
-    variables = {
-        k: v for k, v in os.environ.items() if k.startswith("AXIS_") and k not in _COMMAND_VARIABLES
-    }
+    chosen, variables = path, list_settings_variables()
     home = os.environ.get("AXIS_HOME", Settings().home)
     try:
         chosen = path or find_settings_file()
-        text = read_form_bytes(chosen) if chosen else b""
-        running_path = chosen.with_name(RUNNING_SETTINGS_FILE) if chosen and not anew else None
-        running = (
-            running_path.read_text(encoding="utf-8")
-            if running_path and running_path.exists()
-            else ""
-        )
+        second = chosen.with_name(RUNNING_SETTINGS_FILE) if chosen and not anew else None
+        with act_as_owner(chosen, second):
+            text = read_form_bytes(chosen) if chosen else b""
+            running = second.read_text(encoding="utf-8") if second and second.exists() else ""
+            source = str(chosen or "the environment")
+            return parse_settings(text, variables, source=source, running=running)
     except OSError as error:
         raise AxisError(
             "settings.invalid", source=str(chosen or home), reason=error.strerror or "unreadable"
         ) from error
-    source = str(chosen or "the environment")
-    return parse_settings(text, variables, source=source, running=running)
 
 
 def _apply_env_override(values: dict[str, Any], name: str, value: str) -> None:

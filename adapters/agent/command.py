@@ -22,6 +22,7 @@ from axis.commands.support.output import (
 )
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
+from axis.privileges import act_as, act_as_caller, act_as_owner, find_owner
 
 _EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 proxy_option = click.option(
@@ -36,7 +37,7 @@ proxy_option = click.option(
 def add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the ``--folder`` option to a command.
 
-    The wrapped command also reports a full disk with a clear error message.
+    Root runs the command as the folder's owner. A full disk gets a clear error message.
     """
 
     @wraps(command)
@@ -44,7 +45,8 @@ def add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
         from adapters.agent.folders import AgentFolders
 
         try:
-            command(*arguments, folder=folder, **options)
+            with act_as_owner(folder):
+                command(*arguments, folder=folder, **options)
         except Exception as error:
             full = AgentFolders(folder.absolute()).explain_full_disk(error)
             if full is None:
@@ -126,7 +128,8 @@ def enroll(
                 module=module, token=token, label=label, pin_file=str(pin_file.absolute())
             )
         credentials = ExistingCredentials(certificate=certificate, key=key, pkcs11=pkcs11)
-    parsed_bundle, is_shown = read_bundle(bundle), False
+    with act_as_caller(bundle):
+        parsed_bundle, is_shown = read_bundle(bundle), False
     while True:
         try:
             places = enroll_office(
@@ -330,6 +333,15 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
         print_message(f"{code}: {delivery.target}")
 
 
+def _read_password(path: Path | None) -> str | None:
+    from axis.formats.decoding import read_text
+
+    if not path:
+        return None
+    with act_as_caller(path):
+        return read_text(path).strip()
+
+
 def _print_notice(notice: AxisError) -> None:
     lang = click.get_current_context().obj.lang
     print_message(str(notice.refusal.text(lang)))
@@ -361,16 +373,12 @@ def backup(file: Path, folder: Path, password_file: Path | None, as_json: bool) 
     from adapters.agent.backup import LAST_BACKUP_KEY, iter_backup
     from adapters.agent.context import AgentContext
     from axis.durable import open_durably
-    from axis.formats.decoding import read_text
 
-    agent, password = (
-        AgentContext(folder),
-        read_text(password_file).strip() if password_file else None,
-    )
+    agent, password, owner = AgentContext(folder), _read_password(password_file), find_owner(folder)
     if file.resolve().parent.is_relative_to(agent.places.home.resolve()):
         raise AxisError("agent.backup-inside", path=str(agent.places.home))
     skipped: list[str] = []
-    with open_durably(file, mode=0o600) as output:
+    with act_as_caller(file), open_durably(file, mode=0o600) as output, act_as(owner):
         output.writelines(iter_backup(agent.places, agent.settings, password, skipped=skipped))
     with agent.open_spool() as spool:
         spool.set_value(LAST_BACKUP_KEY, datetime.now(UTC).isoformat())
@@ -398,9 +406,8 @@ def restore(file: Path, folder: Path, password_file: Path | None, as_json: bool)
     from adapters.agent.folders import AgentFolders
     from adapters.agent.restore import restore_mailbox
     from adapters.agent.run import lock_agent_folder
-    from axis.formats.decoding import read_text
 
-    password = read_text(password_file).strip() if password_file else None
+    password = _read_password(password_file)
     (places := AgentFolders(folder.absolute())).prepare()
     with lock_agent_folder(places):
         label, has_keys, notices = restore_mailbox(file, places, password)

@@ -14,6 +14,7 @@ from axis.commands.support.session import CommandSession
 from axis.commands.support.signing_key import add_password_options, resolve_password
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
+from axis.privileges import act_as_caller
 
 _EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
@@ -107,12 +108,13 @@ def send(
       axis agent send a.pdf b.xlsx --to H41 --number 3 --notation KH --subject Tết --signer An
     """
     from adapters.agent.hand_over import open_enrolled_agent, put_in_outbox, wait_for_delivery
-    from adapters.agent.linux_service import act_as_owner
     from axis.delivery.states import FINAL_STATES, DeliveryState
 
     with ExitStack() as stack:
-        opened = {path: stack.enter_context(path.open("rb")) for path in files}
-        stack.enter_context(act_as_owner(folder))
+        opened = {}
+        for path in files:
+            with act_as_caller(path):
+                opened[path] = stack.enter_context(path.open("rb"))
         agent = open_enrolled_agent(folder, timeout_s)
         name = put_in_outbox(agent, form, opened)
         job, states = wait_for_delivery(agent, name, timeout_s)

@@ -5,8 +5,6 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
@@ -14,6 +12,7 @@ from adapters.agent.pending_enrollment import PendingEnrollment, UploadedKey
 from adapters.agent.settings import SETTINGS_FILE_NAME, load_agent_settings
 from adapters.web.uploads import UploadedFile
 from axis.errors import AxisError, Lang
+from axis.privileges import act_as_owner
 
 #: The account and the folder are those in the unit's file.
 _UNIT: Final = "axis-agent.service"
@@ -31,8 +30,10 @@ def install_service(
     """
     if sys.platform != "linux" or os.getuid() != 0 or not Path("/run/systemd/system").exists():
         raise AxisError("agent.install-unsupported")
-    if (HOME / SETTINGS_FILE_NAME).exists():
-        raise AxisError("agent.enrolled", path=str(HOME), office=load_agent_settings(HOME).office)
+    with act_as_owner(HOME):
+        if (HOME / SETTINGS_FILE_NAME).exists():
+            office = load_agent_settings(HOME).office
+            raise AxisError("agent.enrolled", path=str(HOME), office=office)
     _run("systemctl", "stop", _UNIT)
     try:
         _run("id", _ACCOUNT)
@@ -43,22 +44,6 @@ def install_service(
         fingerprint = PendingEnrollment(HOME).submit(bundle, key, lang=lang, proxy=proxy)
     _run("systemctl", "enable", "--now", _UNIT)
     return fingerprint
-
-
-@contextmanager
-def act_as_owner(folder: Path) -> Iterator[None]:
-    """Let root act as a folder's owner during a block, so that the agent can use the new files."""
-    if sys.platform == "win32" or os.geteuid() != 0 or not folder.is_dir():
-        yield
-        return
-    owner, group = folder.stat(), os.getegid()
-    os.setegid(owner.st_gid)
-    os.seteuid(owner.st_uid)
-    try:
-        yield
-    finally:
-        os.seteuid(0)
-        os.setegid(group)
 
 
 def _run(*words: str) -> None:

@@ -57,6 +57,7 @@ from axis.durable import (
 )
 from axis.errors import AxisError
 from axis.formats.forms import resolve_saved_path
+from axis.privileges import act_as_caller
 
 _RESTORED_KEY: Final = "restored from"
 _ARCHIVE_ERRORS: Final = (zipfile.BadZipFile, zlib.error, KeyError, RuntimeError, EOFError)
@@ -96,7 +97,9 @@ def restore_mailbox(
             ):
                 raise AxisError("agent.restore-occupied", path=str(places.home))
     try:
-        with zipfile.ZipFile(file) as archive, places.open_scratch_folder() as folder:
+        with act_as_caller(file):
+            archive = zipfile.ZipFile(file)
+        with archive, places.open_scratch_folder() as folder:
             size, free = (
                 sum(e.file_size for e in archive.infolist()),
                 shutil.disk_usage(places.home).free,

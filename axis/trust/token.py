@@ -15,6 +15,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
+from axis.privileges import require_safe_library
 from axis.trust import algorithms
 from axis.trust.certificates import Certificate
 from axis.trust.errors import TokenUnavailableError
@@ -147,6 +148,7 @@ class _TokenConnection:
     def _find_token(self) -> Any:
         import pkcs11
 
+        require_safe_library(self._module)
         try:
             return select_token(pkcs11.lib(str(self._module)), self._token, self._certificate)
         except pkcs11.PKCS11Error:

@@ -18,6 +18,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import load_der_public_key
 
 from axis.errors import AxisError
+from axis.privileges import require_safe_library
 from axis.trust import algorithms
 from axis.trust.certificates import Certificate, parse_der_certificate
 from axis.trust.errors import TokenUnavailableError
@@ -56,6 +57,7 @@ def reset_library(module: Path) -> Any:
     """
     import pkcs11
 
+    require_safe_library(module)
     library = pkcs11.lib(str(module))
     LIBRARY_RESETS[module] += 1
     library.reinitialize()

@@ -15,6 +15,7 @@ from axis.commands.support.language import get_current_language, translate
 from axis.commands.support.output import json_option, print_json_object, print_line, print_refusal
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
+from axis.privileges import act_as_owner
 
 if TYPE_CHECKING:
     from axis.settings import Settings
@@ -87,7 +88,8 @@ def ask_about_trust(
         names = [text] if Path(text).is_file() else filter(str.strip, text.split(","))
         if not (files := [parse_file(name) for name in names]):
             return None
-        installed = open_trust_folder(known).load().material if known else TrustMaterial()
+        with act_as_owner(known.path("") if known else None):
+            installed = open_trust_folder(known).load().material if known else TrustMaterial()
         bundle = load_authority_bundle(files, installed, now=datetime.now(UTC))
         stated = given["fingerprint"]
         bundle.require_confirmed(stated.split(",") if stated else _confirm_roots(bundle))

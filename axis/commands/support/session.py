@@ -71,8 +71,9 @@ class CommandSession:
         from axis.services.accounts.os_account import assume_service_account
         from axis.settings import load_settings
 
+        config = self.find_settings_file()
         settings = load_settings(self._config, anew=ignore_running)
-        assume_service_account(settings.home)  # no command finds the home without its settings
+        assume_service_account(settings.home, config)  # no command finds the home without this
         return settings
 
     @cached_property

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from getpass import getuser
+from pathlib import Path
+
+from axis.privileges import find_owner, is_system_account
 
 _is_service = False  #: whether this process runs as the installation's service account
 
@@ -26,32 +30,27 @@ def get_os_account() -> str:
         return name or f"uid {uid}"
 
 
-def assume_service_account(home: str) -> None:
+def assume_service_account(home: str, config: Path | None = None) -> None:
     """Make root continue as the owner of an installation's home, and recognise the service account.
 
-    The service account can write to the home, and has a system uid or no login shell.
+    The service account can write to the home, and has a system uid or no login shell. An
+    account that owns the settings file could name any home, so root continues as that account.
     """
     global _is_service  # noqa: PLW0603  the account is a property of the process
-    if os.name != "posix" or not os.access(home, os.W_OK):
+    if os.name != "posix":
         return
     import pwd
 
-    status, is_root = os.stat(home), os.getuid() == 0  # noqa: PTH116
-    uid = status.st_uid if is_root else os.getuid()
-    try:
-        account = pwd.getpwuid(uid)
-    except KeyError:
-        account = None
-    if is_root and uid != 0:
-        gid = account.pw_gid if account else status.st_gid
-        os.setgroups(os.getgrouplist(account.pw_name, gid) if account else [])
-        os.setgid(gid)
-        os.setuid(uid)
+    if os.getuid() != 0:
+        with suppress(KeyError):
+            _is_service |= os.access(home, os.W_OK) and is_system_account(pwd.getpwuid(os.getuid()))
+    elif account := find_owner(config, Path(home)):
+        os.initgroups(account.pw_name, account.pw_gid)
+        os.setgid(account.pw_gid)
+        os.setuid(account.pw_uid)
         os.environ.setdefault("SUDO_UID", "0")
-        os.environ["HOME"] = account.pw_dir if account else home
+        os.environ["HOME"] = account.pw_dir or home
         _is_service = True
-    elif account and not is_root:
-        _is_service |= uid < 1000 or account.pw_shell.endswith(("nologin", "false"))
 
 
 def has_os_account(name: str) -> bool:
