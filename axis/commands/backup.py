@@ -126,4 +126,4 @@ def _open_backup(session: CommandSession) -> tuple[BackupFolder, Path | None]:
     settings = load_settings(config)
     if not settings.backup.path:
         raise AxisError("backup.unconfigured")
-    return open_share(settings), config
+    return open_share(settings, config), config

@@ -34,6 +34,11 @@ from axis.errors import AxisError
     is_flag=True,
     help="Make a copy for practice, which contacts nobody and cannot sign as production.",
 )
+@click.option(
+    "--trust-settings",
+    is_flag=True,
+    help="Confirm the unusual paths and accounts that the command has listed.",
+)
 @click.option("--yes", is_flag=True, help="Restore. Without this option, nothing changes.")
 @click.pass_obj
 @prepare_process()
@@ -45,6 +50,7 @@ def restore(
     data_folder: Path | None,
     drill: bool,
     yes: bool,
+    trust_settings: bool = False,
 ) -> None:
     """Restore the database, and all files that this machine has lost, from the backup in FOLDER.
 
@@ -64,6 +70,7 @@ def restore(
         name=generation,
         data=data_folder,
         is_drill=drill,
+        is_trusted=trust_settings,
     )
     settings = plan.backup.settings
     print_message(

@@ -72,15 +72,14 @@ def setup(
       axis setup
       axis setup --host truc.example.vn --province H41 --backup /srv/backup --admins hoa,nam
     """
-    from axis.operations.backup.folder import hold_folder_lock
-    from axis.operations.setup import machine
+    from axis.operations.setup import machine, settings_file
 
     is_packaged = machine.PROGRAM.is_relative_to(machine.RELEASES) and os.getuid() == 0
     if not (is_packaged and (upgrade or (machine.has_systemd() and machine.is_current_release()))):
         raise AxisError("setup.unsupported")
     os.umask(0o022)
     try:
-        with hold_folder_lock(machine.CONFIG.parent):
+        with settings_file.hold_settings():
             if upgrade:
                 _upgrade(has_backup=not no_backup)
                 return

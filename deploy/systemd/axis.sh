@@ -14,7 +14,13 @@ done
 case "$(id -u) $command" in
 *" " | *" setup") exec /opt/axis/bin/axis "$@" ;;
 "0 backup" | "0 restore") # these also act as the database's account, so root stays root
-    if [ -f /etc/axis/wal.env ]; then set -a && . /etc/axis/wal.env; fi
+    if [ -f /etc/axis/wal.env ]; then
+        if [ -n "$(find -H /etc/axis /etc/axis/wal.env -maxdepth 0 -user axis)" ]; then
+            echo "The account axis can change /etc/axis/wal.env. Check it, and give it and its folder to root." >&2
+            exit 1
+        fi
+        set -a && . /etc/axis/wal.env
+    fi
     exec /opt/axis/bin/axis "$@"
     ;;
 esac

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pwd
 import secrets
 import shutil
 from collections.abc import Iterator
@@ -17,7 +18,13 @@ from axis.drill import DRILL_RECORD, MARKER_FILE, DrillMarker, isolate_if_drill
 from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.backup import files
-from axis.operations.backup.folder import BackupFolder, act_as, create_private_folder
+from axis.operations.backup.folder import (
+    BackupFolder,
+    create_private_folder,
+    find_writer,
+    remove_private_folder,
+)
+from axis.privileges import act_as
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.signing import load_named_signer
 from axis.settings import Settings
@@ -49,25 +56,30 @@ def open_drill_copy(backup: BackupFolder, generation: Path, data: Path) -> Itera
             write_durably(home / MARKER_FILE, msgspec.json.encode(marker), mode=0o600)
     settings = isolate_if_drill(backup.settings)
     # The database's account cannot enter the home.
-    folders = home / ".drill-backup", Path(f"{data}.drill-backup")
+    own, database = home / ".drill-backup", Path(f"{data}.drill-backup")
+    database = home / ".drill-database" if backup.sqlite else database
+    folders = {own: backup.service, database: backup.database_account}
     try:
-        for folder in folders:
-            shutil.rmtree(folder, ignore_errors=True)
-            folder.mkdir(parents=True)
-        copy = BackupFolder(folders[0], settings, backup.service.pw_name)
-        copy.base, copy.wal = folders[1] / "base", folders[1] / "wal"
-        _copy_live_folder(generation, copy.base / generation.name)
-        if not backup.sqlite:
-            _copy_live_folder(backup.find_wal(generation), copy.wal, skipped="*Z")
-        _copy_live_folder(backup.files, copy.files)
+        for folder, account in folders.items():
+            remove_private_folder(folder, account)
+            create_private_folder(folder, account)
+        copy = BackupFolder(own, settings, service=backup.service)
+        copy.base, copy.wal, copy.config = database / "base", database / "wal", backup.config
+        with act_as(find_writer(backup.base)):
+            _copy_live_folder(generation, copy.base / generation.name, copy.database_account)
+            if not backup.sqlite:
+                wal = backup.find_wal(generation)
+                _copy_live_folder(wal, copy.wal, copy.database_account, skipped="*Z")
+        with act_as(find_writer(backup.files)):
+            _copy_live_folder(backup.files, copy.files, copy.service)
         with copy.open_files():
             _remove_private_keys(copy)
             with suppress(OSError):  # this saves a second copy, unless the folder has content
                 copy.content.rename(settings.path(settings.bodies.path))
         yield copy
     finally:
-        for folder in folders:
-            shutil.rmtree(folder, ignore_errors=True)
+        for folder, account in folders.items():
+            remove_private_folder(folder, account)
 
 
 def record_drill(engine: sa.Engine, settings: Settings, now: datetime) -> None:
@@ -83,18 +95,27 @@ def record_drill(engine: sa.Engine, settings: Settings, now: datetime) -> None:
         upsert_record(connection, DRILL_RECORD, {"credentials": inherited})
 
 
-def _copy_live_folder(source: Path, target: Path, *, skipped: str = ".*") -> None:
+def _copy_live_folder(
+    source: Path, target: Path, owner: pwd.struct_passwd, *, skipped: str = ".*"
+) -> None:
     """Copy a tree in which production may be completing segments and deleting old files."""
-    target.parent.mkdir(mode=0o700, exist_ok=True)
-    target.mkdir(mode=0o700)
+    with act_as(owner):
+        target.parent.mkdir(mode=0o700, exist_ok=True)
+        target.mkdir(mode=0o700)
     for path in sorted(source.iterdir()):
         if path.name.startswith(".") or path.match(skipped) or path.is_symlink():
             continue
         try:
-            (_copy_live_folder if path.is_dir() else shutil.copyfile)(path, target / path.name)
+            (_copy_live_folder if path.is_dir() else _copy_file)(path, target / path.name, owner)
         except FileNotFoundError:
             if path.suffix == ".partial":
-                shutil.copyfile(path.with_suffix(""), target / path.stem)
+                _copy_file(path.with_suffix(""), target / path.stem, owner)
+
+
+def _copy_file(source: Path, target: Path, owner: pwd.struct_passwd) -> None:
+    if not source.is_symlink():
+        with source.open("rb") as file, act_as(owner), target.open("wb") as copy:
+            shutil.copyfileobj(file, copy)
 
 
 def _remove_private_keys(copy: BackupFolder) -> None:

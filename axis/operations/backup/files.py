@@ -16,7 +16,11 @@ import msgspec
 
 from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
-from axis.operations.backup.folder import ROOT_ACCOUNT, BackupFolder, act_as, create_timestamp
+from axis.operations.backup.folder import (
+    BackupFolder,
+    create_timestamp,
+    list_named_paths,
+)
 from axis.operations.doctor.machine import list_secret_files
 from axis.services.ledger.signing import get_signer_state_folder
 from axis.settings import RUNNING_SETTINGS_FILE
@@ -128,10 +132,7 @@ def restore_files(backup: BackupFolder, locate: Callable[[str], Path]) -> None:
         if name == signing_key and target.exists() and _is_in(target, versions[:-1]):
             target.rename(f"{target}.before-{create_timestamp()}")  # it has been retired since
         if versions and not target.exists():
-            # The service can read the folder of the settings, but not write to it.
-            is_setting = manifest.config and target.parent == Path(manifest.config).parent
-            with act_as(ROOT_ACCOUNT if is_setting else backup.service):
-                copy_file(versions[-1], target, owner=backup.service.pw_uid)
+            backup.install_file(target, versions[-1].read_bytes())
     tiles = locate(get_backup_name(backup, settings.path(settings.notary.tiles)))
     _copy_ledger(backup.files / "ledger", tiles, 0)
 
@@ -172,9 +173,7 @@ def _iter_single_files(backup: BackupFolder, config: Path | None) -> Iterator[Pa
         *map(settings.path, (*_TRANSIENT_NAMES, settings.bodies.path, settings.notary.tiles))
     }
     found = [path for p in _SECRET_PATTERNS for path in config.parent.glob(p)] if config else []
-    for section in msgspec.to_builtins(settings).values():
-        values = section.values() if isinstance(section, dict) else ()
-        found += [settings.path(value) for value in values if isinstance(value, str)]
+    found += list_named_paths(settings)
     reports = (entry.folder for entry in settings.reports.schedule)
     own = ("secrets", "reports", f"{settings.witness.records}-wal", *reports)
     named = {*found, *map(settings.path, own)} - {settings.path("")}

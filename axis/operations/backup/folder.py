@@ -10,14 +10,18 @@ import errno
 import fcntl
 import os
 import pwd
+import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from axis.durable import create_folder
+import msgspec
+
+from axis.durable import create_folder, open_durably
 from axis.errors import AxisError
+from axis.privileges import act_as, can_replace, find_owner, get_account, hand_over_folder, is_root
 from axis.settings import Settings
 
 ROOT_ACCOUNT: Final = pwd.getpwuid(0)
@@ -32,34 +36,44 @@ def create_timestamp() -> str:
     return datetime.now(UTC).strftime(TIMESTAMP_FORMAT)
 
 
+def is_secret_name(path: Path) -> bool:
+    """Return whether a file's name shows that it is a key or another secret."""
+    return any(map(path.match, ("*.key", "*.key.*", "*.secret")))
+
+
+def list_named_paths(settings: Settings) -> set[Path]:
+    """Return every text in the settings as a path."""
+    sections = (s for s in msgspec.to_builtins(settings).values() if isinstance(s, dict))
+    return {settings.path(v) for s in sections for v in s.values() if isinstance(v, str)}
+
+
 @contextmanager
-def act_as(account: pwd.struct_passwd) -> Iterator[None]:
-    """Give root the permissions of another account during a block. Other users keep their own."""
-    if os.getuid() != 0:
+def act_in_parent(path: Path, account: pwd.struct_passwd) -> Iterator[None]:
+    """Act as root on an account's confirmed path, unless that account could redirect the path."""
+    with act_as(ROOT_ACCOUNT), act_as(account if can_replace(account, path) else None):
         yield
-        return
-    before = os.geteuid(), os.getegid(), os.getgroups()
-    _switch_ids(account.pw_uid, account.pw_gid, os.getgrouplist(account.pw_name, account.pw_gid))
-    try:
-        yield
-    finally:
-        _switch_ids(*before)
-
-
-def _switch_ids(uid: int, gid: int, groups: list[int]) -> None:
-    os.seteuid(0)
-    os.setgroups(groups)
-    os.setegid(gid)
-    os.seteuid(uid)
 
 
 def create_private_folder(path: Path, account: pwd.struct_passwd) -> None:
     """Create an account's folder if it is missing, or take it over if user IDs have changed."""
-    with act_as(ROOT_ACCOUNT):
+    with act_in_parent(path, account):
         create_folder(path, mode=0o700)
-        if os.getuid() == 0 and path.stat().st_uid != account.pw_uid:
-            for inner in (*path.rglob("*"), path):  # a run after a crash continues
-                os.chown(inner, account.pw_uid, account.pw_gid, follow_symlinks=False)
+        if os.geteuid() == 0 and path.stat().st_uid != account.pw_uid:
+            hand_over_folder(path, account)
+
+
+def remove_private_folder(path: Path, account: pwd.struct_passwd) -> None:
+    """Delete a folder that :func:`create_private_folder` has made, if it exists."""
+    with act_in_parent(path, account):
+        shutil.rmtree(path, ignore_errors=True)
+
+
+def find_writer(folder: Path) -> pwd.struct_passwd:
+    """Return the account that has written a part of a backup, possibly on another machine."""
+    for status in (folder.lstat(), folder.stat()) if folder.exists() else ():
+        if status.st_uid:
+            return get_account(status.st_uid, status.st_gid)
+    return find_owner(folder) or ROOT_ACCOUNT
 
 
 @contextmanager
@@ -73,7 +87,7 @@ def hold_folder_lock(folder: Path) -> Iterator[None]:
 def find_account(name: str) -> pwd.struct_passwd:
     """Return the account with this name for root, and their own account for other users."""
     try:
-        return pwd.getpwnam(name) if os.getuid() == 0 else pwd.getpwuid(os.getuid())
+        return pwd.getpwnam(name) if is_root() else pwd.getpwuid(os.getuid())
     except KeyError as error:
         raise AxisError("backup.account", account=name) from error
 
@@ -81,8 +95,15 @@ def find_account(name: str) -> pwd.struct_passwd:
 class BackupFolder:
     """The backup of one installation."""
 
-    def __init__(self, path: Path, settings: Settings, owner: str = "root") -> None:
-        """Locate the backup. ``owner`` is the service's account if the home does not tell."""
+    def __init__(
+        self,
+        path: Path,
+        settings: Settings,
+        owner: str = "root",
+        *,
+        service: pwd.struct_passwd | None = None,
+    ) -> None:
+        """Locate the backup. The ``service`` defaults to the home's owner, and then ``owner``."""
         if not path.is_dir():
             raise AxisError("backup.folder", path=str(path), reason=os.strerror(errno.ENOENT))
         self.path, self.settings = path.absolute(), settings
@@ -90,14 +111,33 @@ class BackupFolder:
         self.content = self.files / "content"
         home, url = settings.path(""), settings.database_url
         self.sqlite = Path(url.partition(":///")[2]) if url.startswith("sqlite") else None
-        is_owned = home.exists() and home.stat().st_uid != 0
-        self.service = find_account(home.owner() if is_owned else owner)
+        self.service = service or find_owner(home) or find_account(owner)
         self.database_account = self.service if self.sqlite else find_account("postgres")
+        self.config: Path | None = None  #: the settings file, beside which secrets are restored
+
+    def require_separate(self, path: Path) -> None:
+        """Raise ``settings.unprotected`` if the service could replace a folder of PostgreSQL."""
+        with act_as(ROOT_ACCOUNT):
+            if self.service != self.database_account and can_replace(self.service, path):
+                name = self.service.pw_name
+                raise AxisError("settings.unprotected", path=str(path.parent), account=name)
+
+    def install_file(self, path: Path, content: bytes) -> None:
+        """Create a file of the service. Root helps only with secrets beside the settings."""
+        is_beside = self.config and path.parent == self.config.parent and path != self.config
+        is_own = is_beside and (is_secret_name(path) or path in list_named_paths(self.settings))
+        with (
+            act_in_parent(path, self.service) if is_own else act_as(self.service),
+            open_durably(path, mode=0o600, is_exclusive=True) as file,
+        ):
+            file.write(content)
+            os.fchown(file.fileno(), self.service.pw_uid, -1)
 
     @contextmanager
     def open_generations(self) -> Iterator[list[Path]]:
         """Lock the database backups, act as their owner, and yield them, the oldest first."""
         for folder in (self.base,) if self.sqlite else (self.base, self.wal):
+            self.require_separate(folder)
             create_private_folder(folder, self.database_account)
         with act_as(self.database_account), hold_folder_lock(self.base):
             if (self.wal / ".closing").exists():

@@ -16,12 +16,8 @@ from axis.durable import sync_file, sync_folder, write_durably
 from axis.errors import AxisError
 from axis.ledger.tokenuri import is_token_uri
 from axis.operations.backup import files, postgresql
-from axis.operations.backup.folder import (
-    INTERRUPTION_MARKER,
-    BackupFolder,
-    act_as,
-    create_timestamp,
-)
+from axis.operations.backup.folder import INTERRUPTION_MARKER, BackupFolder, create_timestamp
+from axis.privileges import act_as
 from axis.services.audit.consistency import InvariantViolation, check_consistency
 from axis.services.installation.resources import open_body_store, open_sealer, use_database
 from axis.services.ledger.rollback import find_rollback

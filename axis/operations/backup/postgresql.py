@@ -22,8 +22,9 @@ import sqlalchemy as sa
 from axis import VIETNAM_TIMEZONE
 from axis.durable import write_durably
 from axis.errors import AxisError
-from axis.operations.backup.folder import ROOT_ACCOUNT, TIMESTAMP_FORMAT, BackupFolder, act_as
+from axis.operations.backup.folder import ROOT_ACCOUNT, TIMESTAMP_FORMAT, BackupFolder
 from axis.operations.backup.wal import WalSnapshot
+from axis.privileges import act_as, is_root
 from axis.services.installation.resources import ping_database, use_database
 from axis.store.engine import open_read_connection
 from axis.store.errors import DatabaseUnavailableError
@@ -223,7 +224,7 @@ def _start(
     is_local = url.host in (None, "localhost", "127.0.0.1", "::1")
     defaults = {"PGPORT": str(url.port or 5432)} | ({} if is_local else {"PGHOST": str(url.host)})
     environment = defaults | dict(os.environ) | {"HOME": account.pw_dir, "LC_MESSAGES": "C"}
-    if os.getuid() == 0:
+    if is_root():
         options |= {"user": account.pw_uid, "group": account.pw_gid, "extra_groups": []}
     with act_as(ROOT_ACCOUNT):
         return subprocess.Popen([program, *words], cwd="/", env=environment, text=True, **options)

@@ -24,9 +24,9 @@ def examine_folder(folder: Path, mount: str, *, is_writer: bool) -> dict[str, ob
     disk = os.statvfs(folder)
     # systemd shows all services but the backup's a read-only view of the folder.
     is_sandboxed = not is_writer and bool(disk.f_flag & os.statvfs("/").f_flag & os.ST_RDONLY)
-    if files.exists() and not is_sandboxed:
-        if os.getuid() == 0:
-            os.setuid(files.stat().st_uid)
+    # The backup takes over a folder with another machine's user IDs only after this probe.
+    is_own = files.exists() and files.stat().st_uid == os.getuid()
+    if not is_sandboxed and (is_own or (files.exists() and os.getuid() and not is_writer)):
         with (files / ".probe").open("wb", buffering=0) as file:
             file.write(b"axis\n")
             os.fsync(file.fileno())
@@ -46,7 +46,12 @@ def _list_mount_points(table: str) -> set[str]:
 
 if __name__ == "__main__":
     signal.alarm(60)  # in case the caller has ended
-    path, known_mount, role = sys.argv[1:]
+    path, known_mount, role, *ids = sys.argv[1:]
+    if ids:
+        uid, gid, *groups = map(int, ids)
+        os.setgroups(groups)
+        os.setgid(gid)
+        os.setuid(uid)
     try:
         json.dump(examine_folder(Path(path), known_mount, is_writer=role == "writer"), sys.stdout)
     except OSError as error:

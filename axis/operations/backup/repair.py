@@ -10,9 +10,10 @@ from typing import Final
 
 from axis.durable import write_durably
 from axis.operations.backup import generations, postgresql
-from axis.operations.backup.folder import INTERRUPTION_MARKER, BackupFolder, act_as
+from axis.operations.backup.folder import INTERRUPTION_MARKER, BackupFolder
 from axis.operations.backup.share import read_failure, record_outcome
 from axis.operations.backup.wal import has_gap
+from axis.privileges import act_as
 from axis.store.checks import BACKUP_SLOT
 
 _SLOT: Final = f"from pg_replication_slots where slot_name = '{BACKUP_SLOT}'"
@@ -33,16 +34,18 @@ def repair_backup(backup: BackupFolder, config: Path | None) -> None:
         with act_as(backup.service):
             write_durably(backup.settings.path(INTERRUPTION_MARKER), b"")
     limits = backup.settings.backup
-    is_interrupted = backup.settings.path(INTERRUPTION_MARKER).exists()
+    with act_as(backup.service):
+        is_interrupted = backup.settings.path(INTERRUPTION_MARKER).exists()
     database_s = 0 if is_interrupted else limits.database_hours * 3600
     for step, run, age_s, retry_s in (
         ("database", generations.create_generation, database_s, 600),
         ("verification", generations.verify_generation, limits.verification_days * 86400, 6 * 3600),
     ):
         done, attempt = backup.files / f"{step}.done", backup.files / f"{step}.attempt"
-        limit_s = 0 if read_failure(backup.settings, step) else age_s
-        if _is_recent(done, limit_s):
-            continue
+        with act_as(backup.service):
+            limit_s = 0 if read_failure(backup.settings, step) else age_s
+            if _is_recent(done, limit_s):
+                continue
         with backup.open_generations(), act_as(backup.service):  # a timer's run may be under way
             if _is_recent(done, limit_s) or _is_recent(attempt, retry_s):
                 return

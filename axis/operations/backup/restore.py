@@ -2,33 +2,40 @@
 
 from __future__ import annotations
 
+import errno
 import fcntl
+import os
+import pwd
 import shutil
 from collections.abc import Callable
-from contextlib import nullcontext, suppress
-from dataclasses import dataclass, replace
+from contextlib import AbstractContextManager, suppress
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from axis.drill import DrillMarker, build_drill_settings
-from axis.durable import sync_folder
+from axis.durable import sync_folder, write_durably
 from axis.errors import AxisError
-from axis.operations.backup import files
+from axis.operations.backup import confirmation, files
 from axis.operations.backup.drill import open_drill_copy, record_drill, refuse_production
 from axis.operations.backup.folder import (
-    ROOT_ACCOUNT,
     TIMESTAMP_FORMAT,
     BackupFolder,
-    act_as,
+    act_in_parent,
     create_private_folder,
     create_timestamp,
+    find_account,
+    find_writer,
 )
 from axis.operations.backup.generations import open_restored_database
 from axis.operations.backup.postgresql import find_replay_end, format_until, is_server_running
 from axis.operations.backup.wal import list_segments
+from axis.privileges import act_as, act_as_owner, can_change, can_replace, find_owner, is_root
+from axis.services.accounts.os_account import has_os_account
 from axis.services.installation.resources import open_body_store, upgrade_database, use_database
 from axis.services.recovery.stop import record_restore
-from axis.settings import Settings, load_settings, parse_settings
+from axis.settings import Settings, list_settings_variables, load_settings, parse_settings
 from axis.store.engine import open_read_connection
 from axis.store.ledger import find_log_size
 from axis.store.retention import iter_content_digests
@@ -47,6 +54,7 @@ class RestorePlan:
     is_drill: bool = False
     #: the WAL folder has a later stream, which no generation connects with this one
     has_later_wal: bool = False
+    saved_settings: bytes = field(default=b"", repr=False)  #: the confirmed content of ``config``
 
 
 def plan_restore(
@@ -57,6 +65,7 @@ def plan_restore(
     name: str | None,
     data: Path | None,
     is_drill: bool = False,
+    is_trusted: bool = False,
 ) -> RestorePlan:
     """Choose the named or the newest generation up to ``until``. ``config`` may be missing.
 
@@ -64,26 +73,46 @@ def plan_restore(
         AxisError: ``backup.empty``: there is no such generation.
         AxisError: ``backup.foreign``: the machine has the keys of another installation.
         AxisError: ``backup.drill-on-production`` or ``backup.drill-home``: the two would be mixed.
+        AxisError: ``backup.unconfirmed``: root must confirm a target with ``is_trusted``.
     """
-    manifest = files.read_manifest(path)
+    with act_as(writer := find_writer(path / "files")):
+        manifest = files.read_manifest(path)
+        saved = [_read_saved(path, version) for version in files.list_versions(path, "config")]
     if not manifest.names:
         raise AxisError("backup.empty", path=str(path))
-    config = config or (Path(manifest.config) if manifest.config else None)
-    saved = max(files.list_versions(path, "config"), default=None)
-    is_lost = saved and config and (not config.exists() or _is_left_over(path, config))
-    settings = load_settings(saved if is_lost else config)
-    backup = BackupFolder(path, settings, manifest.owner)
+    record = confirmation.read_record(path, writer)
+    must_confirm = is_root() and not is_trusted
+    if not config and (named := record.get("settings", manifest.config)):
+        config = Path(named)
+        is_known = record or config == confirmation.CONFIG or _is_roots_own(manifest, writer)
+        if must_confirm and not (is_known or can_replace(writer, config)):
+            raise AxisError("backup.unconfirmed", values=f"AXIS_CONFIG = {named!r}")
+    is_lost = bool(saved and config and (not config.exists() or _is_left_over(saved, config)))
+    content = saved[-1] if is_lost else b""
+    variables = list_settings_variables()
+    settings = (
+        parse_settings(content, variables, source=str(path)) if is_lost else load_settings(config)
+    )
+    # Saved settings could name the home of any account.
+    service = find_owner(config, None if is_lost else settings.path(""))
+    service = service or _find_service(manifest, writer, record, must_confirm=must_confirm)
+    backup = BackupFolder(path, settings, service=service)
+    backup.config = config
+    if must_confirm and service.pw_uid and config and (is_lost or can_change(service, config)):
+        _require_confirmed(backup, config, content, record)
     if is_drill:
         refuse_production(settings)
         if saved and not backup.sqlite:  # another home would still share PostgreSQL
-            refuse_production(parse_settings(saved.read_bytes(), {}, source=str(saved)))
+            refuse_production(parse_settings(saved[-1], {}, source=str(path)))
         backup.sqlite = BackupFolder(path, build_drill_settings(settings, DrillMarker())).sqlite
     elif settings.is_drill:
         raise AxisError("backup.drill-home", path=str(settings.path("")))
-    with nullcontext() if is_drill else backup.open_files():  # a drill writes not even a lock
-        files.require_same_installation(backup)
+    if not is_drill or writer == service:  # a drill writes no lock, and changes no owner
+        with act_as(service) if is_drill else backup.open_files():
+            files.require_same_installation(backup)
+    backup.require_separate(backup.base)
     limit = until.astimezone(UTC).strftime(TIMESTAMP_FORMAT) if until else "Z"
-    with nullcontext() if is_drill else backup.open_generations():
+    with act_as(find_writer(backup.base)) if is_drill else backup.open_generations():
         generations = sorted(backup.base.glob("[0-9]*Z"))
         candidates = [g for g in generations if g.name <= limit and name in (None, g.name)]
         if not candidates:
@@ -91,10 +120,15 @@ def plan_restore(
         target = backup.sqlite or data or (candidates[-1] / "data-folder").read_text()
         is_closed = not name and backup.find_wal(candidates[-1]) != backup.wal
         has_later_wal = is_closed and bool(list_segments(backup.wal))
-    data = Path(target).resolve()
+    is_named, data = data is not None, Path(os.path.realpath(target))
     is_other_folder = any(data.glob("*")) and not (data / "PG_VERSION").exists()
     if not target or data.is_mount() or is_other_folder:
         raise AxisError("backup.data-folder", path=str(target or "–"))
+    backup.require_separate(Path(target))
+    if must_confirm and not (
+        backup.sqlite or is_named or find_owner(data) == backup.database_account
+    ):
+        raise AxisError("backup.unconfirmed", values=f"--data-folder {str(data)!r}")
     return RestorePlan(
         backup=backup,
         generation=candidates[-1],
@@ -104,15 +138,64 @@ def plan_restore(
         aside=Path(f"{data}.before-{create_timestamp()}"),
         is_drill=is_drill,
         has_later_wal=has_later_wal,
+        saved_settings=content,
     )
 
 
-def _is_left_over(path: Path, config: Path) -> bool:
+def _read_saved(path: Path, version: Path) -> bytes:
+    """Read saved settings. Their writer's user ID may be another account's on this machine."""
+    if Path(os.path.realpath(version)).parent != (path / "files").resolve() / "config":
+        raise AxisError("backup.damaged", path=str(version), reason=os.strerror(errno.ELOOP))
+    return version.read_bytes()
+
+
+def _is_roots_own(manifest: files.BackupManifest, writer: pwd.struct_passwd) -> bool:
+    """Return whether the backup is of a trial that root runs without any service account."""
+    return manifest.owner == writer.pw_name == "root" and not has_os_account(confirmation.ACCOUNT)
+
+
+def _find_service(
+    manifest: files.BackupManifest,
+    writer: pwd.struct_passwd,
+    record: dict[str, str],
+    *,
+    must_confirm: bool,
+) -> pwd.struct_passwd:
+    """Return the account that the manifest names, if this machine or root's record agrees."""
+    account = find_account(manifest.owner)
+    usual = confirmation.ACCOUNT if has_os_account(confirmation.ACCOUNT) else writer.pw_name
+    if must_confirm and account.pw_name != record.get("account", usual):
+        raise AxisError("backup.unconfirmed", values=f"account = {manifest.owner!r}")
+    return account
+
+
+def _require_confirmed(
+    backup: BackupFolder, config: Path, content: bytes, record: dict[str, str]
+) -> None:
+    """Check untrusted settings. ``content`` is the file that will be installed, if any."""
+    # With the other kind of database, one account would get the generations of the other.
+    is_postgresql = backup.wal.exists() and find_writer(backup.wal) == find_writer(backup.base)
+    if backup.base.exists() and is_postgresql == bool(backup.sqlite):
+        raise AxisError("backup.unconfirmed", values="[database] url")
+    given = ("home", os.environ.get("AXIS_HOME", "")), ("[backup] path", str(backup.path))
+    require = partial(
+        confirmation.require_confirmed,
+        service=backup.service,
+        config=config,
+        confirmed={*record.items(), *given, ("[backup] path", "/srv/backup")},
+        code="backup.unconfirmed",
+    )
+    require(backup.settings, unused=("[backup] path", "[amqp] account", "[database] server"))
+    if content and not can_replace(backup.service, config):  # root is going to own the file
+        require(confirmation.parse_file_values(content, config))
+
+
+def _is_left_over(saved: list[bytes], config: Path) -> bool:
     """Return whether a machine without production has an earlier version of the settings."""
-    *earlier, _ = (version.read_bytes() for version in files.list_versions(path, "config"))
     settings = load_settings(config)
     has_production = settings.path(settings.notary.salt_key).exists() and not settings.is_drill
-    return not has_production and config.read_bytes() in earlier
+    with act_as_owner(config):
+        return not has_production and config.read_bytes() in saved[:-1]
 
 
 def run_restore(plan: RestorePlan, report_end: Callable[[datetime], None] = lambda _: None) -> bool:
@@ -125,7 +208,8 @@ def run_restore(plan: RestorePlan, report_end: Callable[[datetime], None] = lamb
         AxisError: ``backup.in-use``: a process uses the database.
         AxisError: ``backup.incomplete``: the WAL is damaged. Nothing has been replaced.
     """
-    _require_unused(plan)
+    with _act_on_data(plan):
+        _require_unused(plan)
     if not plan.is_drill:
         return _restore(plan, report_end)
     with open_drill_copy(plan.backup, plan.generation, plan.data) as copy:
@@ -137,8 +221,9 @@ def _restore(plan: RestorePlan, report_end: Callable[[datetime], None]) -> bool:
     backup, settings = plan.backup, plan.backup.settings
     create_private_folder(settings.path(""), backup.service)
     staged = Path(f"{plan.data}.restoring")
-    shutil.rmtree(staged, ignore_errors=True)
-    plan.data.parent.mkdir(parents=True, exist_ok=True)
+    with _act_on_data(plan):
+        shutil.rmtree(staged, ignore_errors=True)
+        staged.mkdir(mode=0o700, parents=True)
     create_private_folder(staged, backup.database_account)
     with backup.open_generations():
         # 1. Restore the database beside its place.
@@ -151,7 +236,7 @@ def _restore(plan: RestorePlan, report_end: Callable[[datetime], None]) -> bool:
             with act_as(backup.service):
                 is_stopped = _prepare_database(url, settings, is_proven=is_proven)
         # 3. Exchange the databases.
-        with act_as(ROOT_ACCOUNT):
+        with _act_on_data(plan):
             _require_unused(plan)
             for suffix in ("", "-wal", "-shm"):
                 with suppress(FileNotFoundError):
@@ -165,6 +250,12 @@ def _restore(plan: RestorePlan, report_end: Callable[[datetime], None]) -> bool:
     backup.record_success("database", is_successful=False)
     report_end(end)
     return is_stopped
+
+
+def _act_on_data(plan: RestorePlan) -> AbstractContextManager[None]:
+    """Choose the account that moves the database. The service decides where SQLite's path leads."""
+    account = plan.backup.database_account
+    return act_as(account) if plan.backup.sqlite else act_in_parent(plan.data, account)
 
 
 def _lacks_last_segments(plan: RestorePlan, url: str) -> bool:
@@ -188,10 +279,11 @@ def _restore_files(plan: RestorePlan) -> bool:
         has_checkpoints = files.restore_checkpoints(backup)
         files.restore_content(backup)
         if plan.config:
-            with act_as(ROOT_ACCOUNT):
-                source = files.list_versions(backup.path, "config")[-1]
-                plan.config.unlink(missing_ok=True)  # the backup also has a left-over version
-                files.copy_file(source, plan.config, owner=backup.service.pw_uid)
+            with act_in_parent(plan.config, backup.service):
+                if os.geteuid() == backup.service.pw_uid:
+                    write_durably(plan.config, plan.saved_settings, mode=0o600)
+                else:
+                    confirmation.write_settings(plan.config, plan.saved_settings, backup.service)
     return has_checkpoints
 
 

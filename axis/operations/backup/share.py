@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 import msgspec
 from msgspec.structs import replace
@@ -15,7 +17,14 @@ from msgspec.structs import replace
 from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.backup import probe
-from axis.operations.backup.folder import BackupFolder, act_as, create_private_folder, find_account
+from axis.operations.backup.confirmation import LOOPBACK, require_confirmed, write_record
+from axis.operations.backup.folder import (
+    ROOT_ACCOUNT,
+    BackupFolder,
+    create_private_folder,
+    find_account,
+)
+from axis.privileges import act_as, act_as_owner, can_change, find_owner, is_root
 from axis.services.installation.process_failures import describe_crash
 from axis.settings import Settings
 from axis.structs import prepare_struct_type
@@ -44,9 +53,11 @@ def probe_folder(
     """Examine a folder in a child process. A thread that hangs could keep this one from exiting."""
     if folder not in _ABANDONED or _ABANDONED[folder].poll() is not None:
         role = "writer" if is_writer else "observer"
-        words = (sys.executable, "-IS", probe.__file__, str(folder), mount, role)
+        ids = (os.geteuid(), os.getegid(), *os.getgroups()) if is_root() and os.geteuid() else ()
+        words = (sys.executable, "-IS", probe.__file__, str(folder), mount, role, *map(str, ids))
         null = subprocess.DEVNULL
-        child = subprocess.Popen(words, stdin=null, stdout=subprocess.PIPE, stderr=null)
+        with act_as(ROOT_ACCOUNT if ids else None):  # the child changes its account by itself
+            child = subprocess.Popen(words, stdin=null, stdout=subprocess.PIPE, stderr=null)
         try:
             return _decode(child.communicate(timeout=timeout_s)[0])
         except subprocess.TimeoutExpired:
@@ -64,24 +75,42 @@ def inspect_share(settings: Settings, timeout_s: float) -> ShareStatus:
     return replace(status, problem=known.problem) if status.is_sandboxed else status
 
 
-def open_share(settings: Settings) -> BackupFolder:
+def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
     """Return the configured backup, and record for ``axis doctor`` whether it is writable.
 
     Raises:
         AxisError: ``backup.folder``: it is missing or not mounted, hangs, or refuses writes.
+        AxisError: ``settings.unconfirmed``: the service could direct root through ``config``.
     """
-    known = read_share_record(settings)
-    status = probe_folder(folder := Path(known.path), known.mount)
-    if backup := None if status.problem else BackupFolder(folder, settings):
-        create_private_folder(backup.files, backup.service)
+    service = find_owner(config, settings.path("")) or find_account("root")
+    with act_as(service):
+        known = read_share_record(settings)
+        status = probe_folder(folder := Path(known.path), known.mount)
+    if backup := None if status.problem else BackupFolder(folder, settings, service=service):
+        if is_root() and config and can_change(service, config):
+            _require_confirmed(backup, config)
+        elif is_root():
+            write_record(backup, config)
+        create_private_folder(backup.files, service)
     record = replace(known, problem=status.problem, mount=status.mount or known.mount)
     if record != known:
         # The home may be full, and is read-only for the file backup.
-        with suppress(OSError), act_as(find_account(settings.path("").owner())):
+        with suppress(OSError), act_as(service):
             write_durably(settings.path(_RECORD), msgspec.json.encode(record))
     if not backup:
         raise AxisError("backup.folder", path=known.path, reason=status.problem)
     return backup
+
+
+def _require_confirmed(backup: BackupFolder, config: Path) -> None:
+    unused, settings = ["[amqp] account", "files"], backup.settings
+    # Root's variables choose the server. Without a password, root's would be sent to the URL's.
+    is_chosen = "PGSERVICE" in os.environ or os.environ.get("PGHOST", "::1") not in LOOPBACK
+    if is_chosen and urlsplit(settings.database_url).password:
+        unused.append("[database] server")
+    if os.environ.get("AXIS_BACKUP_PATH", "").startswith("/"):
+        unused.append("[backup] path")
+    require_confirmed(settings, backup.service, config, unused=unused)
 
 
 @contextmanager
@@ -100,7 +129,7 @@ def record_outcome(backup: BackupFolder, step: str) -> Iterator[None]:
 
 def read_failure(settings: Settings, step: str) -> dict[str, Any]:
     """Return the cause that :func:`record_outcome` has kept, or an empty dictionary."""
-    with suppress(OSError, msgspec.DecodeError):
+    with suppress(OSError, msgspec.DecodeError), act_as_owner(settings.path("")):
         return dict(msgspec.json.decode(settings.path(f".backup-{step}-failure").read_bytes()))
     return {}
 
@@ -108,7 +137,7 @@ def read_failure(settings: Settings, step: str) -> dict[str, Any]:
 def read_share_record(settings: Settings) -> ShareStatus:
     """Return what this machine has recorded about the configured folder, without accessing it."""
     path = str(settings.path(settings.backup.path))
-    with suppress(OSError, msgspec.DecodeError):
+    with suppress(OSError, msgspec.DecodeError), act_as_owner(settings.path("")):
         if (known := _decode(settings.path(_RECORD).read_bytes())).path == path:
             return known
     return ShareStatus(path=path)

@@ -69,12 +69,16 @@ def check_secrets(context: CheckContext, findings: CheckFindings) -> None:
     count = 0
     for key, path in list_secret_files(context.settings):
         try:
-            mode = path.stat().st_mode
+            status = path.stat()
         except OSError:
             findings.add(AxisError("doctor.secret-absent", path=str(path), key=key))
             continue
         count += 1
-        if is_accessible_by_others(mode):
+        # The service reads root's settings through its own group.
+        is_foreign = key == "AXIS_CONFIG" and os.name == "posix" and status.st_uid != os.geteuid()
+        is_shared = is_foreign and status.st_gid == os.getegid()
+        mode = status.st_mode
+        if is_accessible_by_others(mode & ~stat.S_IRGRP if is_shared else mode):
             findings.add(
                 AxisError("doctor.secret-open", path=str(path), got=f"{stat.S_IMODE(mode):03o}")
             )

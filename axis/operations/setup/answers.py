@@ -24,15 +24,16 @@ from axis.directory.provinces import PROVINCE_TILES
 from axis.errors import AxisError
 from axis.formats.bounded import SMALL_FILE_BYTES, check_file_size
 from axis.formats.spelling import fold_diacritics
-from axis.operations.backup.folder import act_as
+from axis.operations.backup.confirmation import SYSTEM_FOLDERS
 from axis.operations.backup.share import probe_folder
+from axis.privileges import act_as, can_replace
 from axis.settings import Settings
 from axis.trust.certificates import parse_certificates
 
 _HOST_PATTERN: Final = r"(?=.{1,253}$)((?!-)[a-z0-9-]{1,63}(?<!-)(\.(?!$)|$))+"
 #: The services cannot write to these folders, or the folders are lost with what they would save.
 _UNSUITABLE_FOLDERS: Final = (
-    *("/boot", "/dev", "/etc", "/home", "/opt", "/proc", "/root", "/run", "/sys", "/usr"),
+    *(*SYSTEM_FOLDERS, "/home"),
     *("/tmp", "/var/tmp", "/var/lib/axis", "/var/lib/postgresql", "/srv/axis"),  # noqa: S108
 )
 _FIRST_PERSONAL_UID: Final = 1000
@@ -81,6 +82,8 @@ def parse_backup_folder(text: str, *, is_new: bool, user: str = "axis") -> Path:
         raise AxisError("setup.backup-folder", path=text)
     if (problem := probe_folder(path).problem) not in ("", os.strerror(errno.ENOENT)):
         raise AxisError("setup.backup-folder", path=f"{text}: {problem}")
+    if can_replace(pwd.getpwnam(user), path / "base"):
+        raise AxisError("settings.unprotected", path=str(path), account=user)
     try:  # a file server may refuse to give folders to the services' accounts
         with TemporaryDirectory(dir=find_existing_folder(path)) as probe:
             shutil.chown(probe, user)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import errno
 import os
+import pwd
+import re
 import shlex
 import shutil
 from pathlib import Path
@@ -17,13 +19,15 @@ from axis.errors import AxisError
 from axis.operations.backup.folder import (
     ROOT_ACCOUNT,
     BackupFolder,
-    act_as,
+    act_in_parent,
     create_private_folder,
     create_timestamp,
 )
 from axis.operations.backup.repair import is_stream_broken, restart_stream
 from axis.operations.backup.share import open_share, probe_folder, read_share_record
 from axis.operations.setup.machine import (
+    CONFIG,
+    CONNECTION_FILE,
     LOCAL_UNITS,
     PACKAGED_UNITS,
     PROGRAM,
@@ -32,11 +36,13 @@ from axis.operations.setup.machine import (
     start_unit,
 )
 from axis.operations.setup.servers import LocalCluster, find_cluster
+from axis.privileges import act_as
 from axis.settings import Settings
 from axis.store.checks import BACKUP_SLOT
 
 DEFAULT_FOLDER: Final = "/srv/backup"
-_CONNECTION_FILE: Final = Path("/etc/axis/wal.env")
+#: systemd would take other characters for further arguments or directives.
+_PLAIN_PATH: Final = re.compile(r"/[\w./+@:,=~-]+")
 _HEADER: Final = (
     "# axis setup rewrites this file from [database] url, unless you delete this line.\n"
 )
@@ -48,15 +54,19 @@ _WAL_OVERRIDE: Final = LOCAL_UNITS / "axis-wal.service.d/backup-folder.conf"
 def start_backups(settings: Settings) -> None:
     """Point the units to the backup folder, copy the files, and stream the write-ahead log."""
     folder = settings.path(settings.backup.path)
-    if (problem := probe_folder(folder).problem) not in ("", os.strerror(errno.ENOENT)):
+    with act_as(service := pwd.getpwnam("axis")):
+        problem = probe_folder(folder).problem
+    if problem not in ("", os.strerror(errno.ENOENT)):
         raise AxisError("backup.folder", path=str(folder), reason=problem)
-    if _is_in_use(folder) and not (folder / "files").exists():
+    if is_in_use(folder) and not (folder / "files").exists():
         raise AxisError("setup.backup-missing", path=str(folder))
-    create_folder(folder)
-    backup = open_share(settings)
+    with act_in_parent(folder, service):
+        create_folder(folder)
+    backup = open_share(settings, CONFIG)
     _write_overrides(settings)
     start_unit(_JOBS[0])  # it refuses another installation's folder before any WAL arrives there
     if not backup.sqlite:
+        backup.require_separate(backup.wal)
         create_private_folder(backup.wal, backup.database_account)
         # The guide of 1.0.0 makes this base backup, whose WAL would be pruned.
         if (old := backup.base / "main").exists():
@@ -81,7 +91,7 @@ def recommend_mode(settings: Settings) -> list[AxisError]:
 def upgrade_backups(settings: Settings) -> list[AxisError]:
     """Update the units and bound the slot, but keep the mode. Return advice or a failure."""
     try:
-        if _is_in_use(settings.path(settings.backup.path)):
+        if is_in_use(settings.path(settings.backup.path)):
             _write_overrides(settings)
             if cluster := _find_own_cluster(settings):
                 _bound_slot(cluster)
@@ -106,6 +116,8 @@ def schedule_backups() -> None:
 
 def build_override(unit: str, folder: Path) -> str:
     """Return a drop-in that points a unit to a backup folder, and waits until it is mounted."""
+    if not _PLAIN_PATH.fullmatch(str(folder)):
+        raise AxisError("setup.backup-folder", path=str(folder))
     lines = ["[Unit]", f"RequiresMountsFor={folder}", "[Service]"]
     for line in unit.partition("[Service]")[2].splitlines():
         if DEFAULT_FOLDER in line:
@@ -113,15 +125,16 @@ def build_override(unit: str, folder: Path) -> str:
     return "\n".join([*lines, ""])
 
 
-def _is_in_use(folder: Path) -> bool:
-    return _WAL_OVERRIDE.exists() and f"={folder}\n" in _WAL_OVERRIDE.read_text()
+def is_in_use(folder: Path) -> bool:
+    """Return whether an earlier setup has pointed the units to a backup folder."""
+    return _WAL_OVERRIDE.exists() and f"For={folder}\n" in _WAL_OVERRIDE.read_text()
 
 
 def _write_overrides(settings: Settings) -> None:
     share = read_share_record(settings)
     for unit in (*_JOBS, _REPAIR, "axis-wal"):
         text = build_override((PACKAGED_UNITS / f"{unit}.service").read_text(), Path(share.path))
-        if unit == "axis-wal" and share.mount not in ("", "/"):
+        if unit == "axis-wal" and _PLAIN_PATH.fullmatch(share.mount):
             text += f"ExecCondition=/bin/mountpoint -q {share.mount}\n"  # it may not be in fstab
         if unit == _REPAIR and not settings.database_url.startswith("sqlite"):
             text += "[Unit]\nWants=axis-wal.service\n"  # Restart= does not retry a failed mount
@@ -155,7 +168,7 @@ def _query(statement: str) -> str:
     """Run a statement over the connection that ``axis-wal`` uses."""
     return run_program(
         *("systemd-run", "--quiet", "--pipe", "--collect", "--uid=postgres"),
-        *(f"--property=EnvironmentFile={_CONNECTION_FILE}", "psql", "-XAtw", "-c", statement),
+        *(f"--property=EnvironmentFile={CONNECTION_FILE}", "psql", "-XAtw", "-c", statement),
         "postgres",
     )
 
@@ -166,9 +179,9 @@ def _stream_wal(backup: BackupFolder) -> None:
     variables = {"PGPORT": url.port or 5432, "PGHOST": None if cluster else url.host}
     variables |= {} if cluster else {"PGUSER": url.username, "PGPASSWORD": url.password}
     variables |= {f"PG{k.upper()}": str(v) for k, v in url.query.items() if k.startswith("ssl")}
-    if not _CONNECTION_FILE.exists() or _CONNECTION_FILE.read_text().startswith(_HEADER):
+    if not CONNECTION_FILE.exists() or CONNECTION_FILE.read_text().startswith(_HEADER):
         lines = (f"{k}={shlex.quote(str(v))}\n" for k, v in variables.items() if v)
-        write_durably(_CONNECTION_FILE, "".join((_HEADER, *lines)).encode(), mode=0o600)
+        write_durably(CONNECTION_FILE, "".join((_HEADER, *lines)).encode(), mode=0o600)
     run_program("systemctl", "stop", "axis-wal")
     if is_stream_broken(backup, _query):
         restart_stream(backup, _query)

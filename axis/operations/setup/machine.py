@@ -10,16 +10,19 @@ import sys
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Final
+from typing import IO, Final
 
 from axis.errors import AxisError
-from axis.operations.backup.folder import act_as, create_private_folder
+from axis.operations.backup import confirmation
+from axis.operations.backup.folder import create_private_folder
+from axis.privileges import act_as
 from axis.services.installation.resources import use_database
 from axis.services.ledger.rollback import find_rollback
 from axis.settings import Settings, parse_settings
 
-CONFIG: Final = Path("/etc/axis/axis.toml")
-HOME: Final = Path("/var/lib/axis")
+CONFIG: Final = confirmation.CONFIG
+HOME: Final = confirmation.HOME
+CONNECTION_FILE: Final = Path("/etc/axis/wal.env")
 SITE_TEMPLATE: Final = Path("/usr/share/axis/nginx.conf")
 PACKAGED_UNITS: Final = Path("/lib/systemd/system")
 LOCAL_UNITS: Final = Path("/etc/systemd/system")
@@ -55,9 +58,13 @@ def read_settings() -> Settings:
 
 
 def run_program(
-    *words: str | Path, text: str = "", user: str | None = None, env: Mapping[str, str] = {}
+    *words: str | Path,
+    text: str = "",
+    user: str | None = None,
+    env: Mapping[str, str] = {},
+    output: IO[bytes] | None = None,
 ) -> str:
-    """Run a program with ``text`` as its input, and return its output.
+    """Run a program with ``text`` as its input, and return its output or write it to a file.
 
     Secrets belong in ``text`` or ``env``, because every user can list the arguments.
 
@@ -71,7 +78,8 @@ def run_program(
             input=text,
             cwd="/",
             env=_build_environment() | ({"HOME": "/nonexistent"} if user else {}) | dict(env),
-            capture_output=True,
+            stdout=output or subprocess.PIPE,
+            stderr=subprocess.PIPE,
             encoding="utf-8",
             errors="replace",
             check=False,
@@ -79,9 +87,9 @@ def run_program(
     except OSError as error:
         done = subprocess.CompletedProcess(words, 1, "", str(error))
     if done.returncode:
-        reason = _shorten(done.stderr.strip() or done.stdout)
+        reason = _shorten(done.stderr.strip() or done.stdout or "")
         raise AxisError("setup.program-failed", command=" ".join(map(str, words)), reason=reason)
-    return done.stdout
+    return done.stdout or ""
 
 
 def is_successful(*words: str | Path, user: str | None = None) -> bool:

@@ -12,6 +12,7 @@ from cryptography import x509
 from axis.durable import write_durably
 from axis.operations.alerts.probes import NGINX_SITE
 from axis.operations.doctor.trust import TLS_CHAIN
+from axis.operations.setup.answers import parse_host
 from axis.operations.setup.machine import LOCAL_UNITS, SITE_TEMPLATE, run_program, start_unit
 from axis.settings import Settings
 from axis.trust.names import shorten_attribute
@@ -35,7 +36,9 @@ def check_site(url: str) -> None:
     """Request the axis's public address from this machine's nginx, and verify the certificate."""
     trust = f"--cacert {TLS_CHAIN}" if TLS_CHAIN.exists() else "--insecure"
     options = f"-fsS --retry 5 --retry-all-errors --connect-to ::127.0.0.1: {trust}"
-    run_program("curl", *options.split(), f"{url.rstrip('/')}/health")
+    run_program(
+        "curl", *options.split(), "--proto", "=http,https", "--url", f"{url.rstrip('/')}/health"
+    )
 
 
 def has_new_issuer(old_chain: bytes, new_chain: bytes | None) -> bool:
@@ -84,7 +87,7 @@ def enable_restarts() -> None:
 def enable_site(host: str) -> None:
     """Enable the nginx site. An existing site keeps the administrator's changes."""
     if not _SITE.exists():
-        text = SITE_TEMPLATE.read_text("utf-8").replace("truc.example.vn", host)
+        text = SITE_TEMPLATE.read_text("utf-8").replace("truc.example.vn", parse_host(host))
         write_durably(_SITE, text.encode(), mode=0o644)
     with suppress(FileExistsError):
         NGINX_SITE.symlink_to(_SITE)

@@ -23,10 +23,11 @@ from axis.directory.values import ReceiveMethod
 from axis.drill import BROKER_NAME
 from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
-from axis.operations.backup.folder import act_as
+from axis.operations.backup.confirmation import LOOPBACK
 from axis.operations.setup.machine import is_successful, run_program
 from axis.operations.setup.rabbitmq_node import RabbitNodeFiles
-from axis.operations.setup.servers import LOOPBACK, create_virtual_host, import_definitions
+from axis.operations.setup.servers import create_virtual_host, import_definitions
+from axis.privileges import act_as
 from axis.services.deliveries.requeue import requeue_deliveries
 from axis.services.deliveries.stuck import count_unconfirmed_messages
 from axis.services.installation.resources import use_database

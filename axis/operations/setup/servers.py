@@ -19,6 +19,7 @@ from axis.broker.connection import open_connection
 from axis.broker.errors import BusUnavailableError
 from axis.durable import write_durably
 from axis.errors import AxisError
+from axis.operations.backup.confirmation import LOOPBACK
 from axis.operations.doctor.disks import RECORDED_FOLDERS
 from axis.operations.setup.answers import refuse_existing_backup
 from axis.operations.setup.machine import (
@@ -30,7 +31,6 @@ from axis.operations.setup.machine import (
 from axis.settings import Settings
 
 _STREAM_TIMEOUT_S: Final = 60
-LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 
 
 class LocalCluster:

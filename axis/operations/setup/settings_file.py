@@ -5,16 +5,22 @@ from __future__ import annotations
 import os
 import pwd
 import secrets
+import shlex
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import msgspec
 
 from axis.directory.provinces import PROVINCE_TILES
-from axis.durable import open_durably
 from axis.errors import AxisError
+from axis.operations.backup import confirmation
+from axis.operations.backup.folder import hold_folder_lock
 from axis.operations.setup.answers import build_name
-from axis.operations.setup.machine import CONFIG, HOME
+from axis.operations.setup.backups import is_in_use
+from axis.operations.setup.machine import CONFIG, CONNECTION_FILE, HOME, is_current_release
 from axis.operations.setup.servers import check_broker, find_cluster
+from axis.privileges import act_as, can_change, require_protected
 from axis.services.installation.resources import use_database
 from axis.settings import parse_settings
 from axis.store.engine import require_durability
@@ -71,8 +77,40 @@ def replace_settings(text: str) -> None:
     _save(text.encode())
 
 
+@contextmanager
+def hold_settings() -> Iterator[None]:
+    """Keep other setups out, and give root the settings if the service could write them.
+
+    Raises:
+        AxisError: ``settings.unprotected`` or ``settings.unconfirmed``: nothing has changed.
+    """
+    service = pwd.getpwnam("axis")
+    for path in (CONFIG.parent, CONNECTION_FILE):
+        require_protected(service, path)
+    with hold_folder_lock(CONFIG.parent):
+        if was_writable := can_change(service, CONFIG):
+            _take_over(service)
+        try:
+            yield
+        finally:
+            if was_writable and not is_current_release():  # the earlier doctor demands mode 600
+                os.chown(CONFIG, service.pw_uid, -1)
+                CONFIG.chmod(0o600)
+
+
+def _take_over(service: pwd.struct_passwd) -> None:
+    with act_as(service):
+        content = CONFIG.read_bytes()
+    settings = confirmation.parse_file_values(content, CONFIG)
+    text = CONNECTION_FILE.read_text() if CONNECTION_FILE.exists() else ""
+    connection = dict(word.partition("=")[::2] for word in shlex.split(text, comments=True))
+    folder = settings.path(settings.backup.path)
+    confirmed = [("[backup] path", str(folder))] if is_in_use(folder) else []
+    confirmation.require_confirmed(
+        settings, service, CONFIG, confirmed=confirmed, connection=connection
+    )
+    _save(content)
+
+
 def _save(content: bytes) -> None:
-    with open_durably(CONFIG, mode=0o600) as file:
-        file.write(content)
-        account = pwd.getpwnam("axis")
-        os.fchown(file.fileno(), account.pw_uid, account.pw_gid)
+    confirmation.write_settings(CONFIG, content, pwd.getpwnam("axis"))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pwd
 import shutil
 import sys
 from datetime import datetime
@@ -13,9 +14,10 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.durable import sync_folder
+from axis.durable import open_durably, sync_folder
 from axis.errors import AxisError
 from axis.operations.backup.folder import create_timestamp
+from axis.operations.backup.share import open_share
 from axis.operations.doctor.machine import list_secret_files
 from axis.operations.setup.machine import (
     CONFIG,
@@ -32,6 +34,7 @@ from axis.operations.setup.machine import (
 )
 from axis.operations.setup.rabbitmq import UNIT, LocalBroker
 from axis.operations.setup.servers import find_cluster, is_local_broker
+from axis.privileges import act_as
 from axis.settings import Settings
 
 _SAVED: Final = Path("/var/backups/axis")
@@ -77,6 +80,8 @@ def upgrade_installation(units: list[str], *, has_backup: bool) -> tuple[Path | 
             cluster.wait_for_backup_stream()  # the migration's commit would wait forever
         is_streamed = CURRENT.exists() and is_successful("systemctl", "is-active", "axis-wal")
         if has_backup and is_streamed and settings.backup.path:
+            share = open_share(settings, CONFIG)
+            share.require_separate(share.base)  # the current release may not check this
             # The WAL continues a backup up to the migration. Retries would displace older ones.
             marker = Path(sys.prefix, "backed-up")
             if not (marker.exists() and is_successful(WRAPPER, "doctor", "--only=backup")):
@@ -176,9 +181,15 @@ def _dump_installation(settings: Settings) -> Path:
             files |= {Path(f"{url.database}{suffix}") for suffix in ("", "-wal")}
         else:
             target = url.set(drivername="postgresql")._replace(password=None).render_as_string()
-            words = ("pg_dump", "-w", "--format=custom", f"--file={folder}/axis.dump", target)
-            run_program(*words, env={"PGPASSWORD": url.password or ""})
-        run_program("cp", "--parents", "-pL", *filter(os.path.exists, files), folder)
+            words, env = ("pg_dump", "-wFc", target), {"PGPASSWORD": url.password or ""}
+            with (folder / "axis.dump").open("wb") as dump:
+                run_program(*words, user="axis", env=env, output=dump)
+        service = pwd.getpwnam("axis")
+        for path in filter(os.path.exists, files):
+            with open_durably(Path(f"{folder}{os.path.normpath(path)}"), mode=0o600) as copy:
+                os.fchown(copy.fileno(), service.pw_uid, service.pw_gid)
+                with act_as(service), path.open("rb") as file:
+                    shutil.copyfileobj(file, copy)
         run_program("sync", "--file-system", folder)
         return folder.rename(_SAVED / create_timestamp())
     finally:

@@ -185,7 +185,7 @@ def test_a_drill_replays_the_wal_without_changing_the_backup(site: Site, own_pos
     for folder in (site.home, site.config.parent, own_postgresql.data):
         shutil.rmtree(folder)
     if site.owner:  # production has other user IDs
-        subprocess.run(["chown", "-R", "54321", site.backup], check=True)
+        subprocess.run(["chown", "-R", "54321", *site.backup.glob("*/")], check=True)
     before = {path: path.stat().st_ctime_ns for path in site.backup.rglob("*")}
     assert site.run(*words, has_config=False) == "ok"
     assert {path: path.stat().st_ctime_ns for path in site.backup.rglob("*")} == before
