@@ -130,6 +130,7 @@ nav:
           - reference/proxy.md
       - Security:
           - reference/access.md
+          - reference/sign-in.md
           - project/certificates.md
           - reference/trust.md
           - reference/ledger.md

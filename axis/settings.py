@@ -13,11 +13,13 @@ import os
 import re
 from collections.abc import Mapping
 from datetime import date
+from ipaddress import ip_network
 from pathlib import Path
-from typing import Any, Final
+from typing import Annotated, Any, Final
 from urllib.parse import quote, urlsplit
 
 import msgspec
+from msgspec import Meta
 
 from axis.drill import ORIGIN_PREFIX, isolate_if_drill
 from axis.errors import AxisError
@@ -188,12 +190,25 @@ class ConsoleSettings(SettingsSection, frozen=True):
     idle_minutes: int = 30  #: a session ends after this long without a request
     session_hours: int = 10  #: maximum duration of a session
     signin_rate: str = "10/minute"  #: sign-in attempts per address; ten times as many per account
+    password_min_length: Annotated[int, Meta(ge=12, le=128)] = 12  #: applies to new passwords
+    password_expiry_days: Annotated[int, Meta(ge=0, le=3650)] = 0  #: maximum age; 0: no expiry
+    lockout_failures: Annotated[int, Meta(ge=0, le=1000)] = 0  #: failures until a lockout; 0: off
+    lockout_minutes: Annotated[int, Meta(ge=1, le=1440)] = 15  #: duration of a lockout
+    networks: tuple[str, ...] = ()  #: addresses or networks that may use the console; empty: all
     openid_issuer: str = ""  #: OpenID provider that users may sign in with; empty: none
     openid_client: str = ""  #: client id of this console at the provider
     openid_secret: str = ""  #: path of the file with the client's secret; empty: a public client
     openid_claim: str = "preferred_username"  #: claim that holds the name of the account
     openid_scopes: tuple[str, ...] = ()  #: additional scopes to request, for a custom claim
     installer_folder: str = "/usr/share/axis/windows"  #: its newest .exe is offered to offices
+
+    def __post_init__(self) -> None:
+        for network in self.networks:
+            try:
+                ip_network(network)
+            except ValueError as error:
+                source, reason = "[console] networks", f"{error}; use a value such as 10.1.0.0/16"
+                raise AxisError("settings.invalid", source=source, reason=reason) from None
 
 
 class DetachedAttachmentSettings(SettingsSection, frozen=True):

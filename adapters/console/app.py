@@ -27,7 +27,7 @@ from adapters.console.signin import (
     require_same_origin,
 )
 from adapters.console.signin_limits import SigninRateLimiter
-from adapters.gateway.addresses import get_client_address
+from adapters.gateway.addresses import get_client_address, is_in_networks, parse_networks
 from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
@@ -69,12 +69,18 @@ class ConsoleApp:
         patience_s = installation.settings.gateway.body_s
         self._downloads = DownloadSender(patience_s=patience_s)
         self._static_downloads = DownloadSender(patience_s=patience_s, places=MAX_STATIC_DOWNLOADS)
+        self._networks = parse_networks(installation.settings.console.networks)
         self._terms = get_session_timeouts(installation.settings)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle one HTTP request."""
         with_body = scope["method"] != "HEAD"
         path = scope["path"].removeprefix(scope.get("root_path", "")) or "/"
+        if self._networks and not is_in_networks(get_client_address(scope), self._networks):
+            request = self._build_request(scope, path)
+            refused = AxisError("signin.network", address=request.address[:64])
+            await self._build_error_response(request, refused).send(send, with_body=with_body)
+            return
         if path.startswith("/static/"):
             if scope["method"] not in ("GET", "HEAD"):
                 raise AxisError("http.method", expected="GET, HEAD", got=scope["method"][:20])

@@ -15,8 +15,8 @@ from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import authenticate_with_password, change_password
 from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
-from axis.services.accounts.passwords import MIN_PASSWORD_LENGTH
 from axis.services.accounts.sessions import SessionTimeouts, begin_session, sign_out
+from axis.services.accounts.signin_policy import is_password_expired
 from axis.settings import Settings
 
 if TYPE_CHECKING:
@@ -39,7 +39,9 @@ def get_session_timeouts(settings: Settings) -> SessionTimeouts:
     """Return the configured idle timeout and maximum lifetime of console sessions."""
     console = settings.console
     return SessionTimeouts(
-        idle=timedelta(minutes=console.idle_minutes), whole=timedelta(hours=console.session_hours)
+        idle=timedelta(minutes=console.idle_minutes),
+        whole=timedelta(hours=console.session_hours),
+        password=timedelta(days=console.password_expiry_days) or None,
     )
 
 
@@ -78,7 +80,9 @@ def handle_sign_in(visit: ConsoleRequest) -> ConsoleResponse:
             visit.get_password("password"),
             visit.text("code", most=16),
             key=installation.read_access_key,
-            now=visit.now,
+            now=installation.now(),  # a slowly sent form must not backdate its failure
+            address=visit.address,
+            policy=installation.settings.console,
         )
     except SigninDeniedError as error:
         record_failure(visit, visit.text("name"), error)
@@ -113,8 +117,9 @@ def start_user_session(
         method=method,
     )
     name = get_session_cookie_name(secure=visit.secure)
+    must_change = account.must_change or is_password_expired(account, terms.password, visit.now)
     return redirect(
-        visit.link("/account") if account.must_change else where or visit.link("/"),
+        visit.link("/account") if must_change else where or visit.link("/"),
         visit.build_cookie(name, secret, lives_s=int(terms.whole.total_seconds())),
         *headers,
     )
@@ -134,10 +139,10 @@ def show_session(visit: ConsoleRequest) -> ConsoleResponse:
 
 def handle_account_page(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the user's account page, or change their password."""
-    user = visit.person
+    user, policy = visit.person, visit.installation.settings.console
     if visit.method != "POST":
         return render_page(
-            visit, "account.html", refusal=None, done=False, least=MIN_PASSWORD_LENGTH
+            visit, "account.html", refusal=None, done=False, least=policy.password_min_length
         )
     new_password = visit.get_password("after")
     error: AxisError | None = None
@@ -153,6 +158,7 @@ def handle_account_page(visit: ConsoleRequest) -> ConsoleResponse:
                 old_password,
                 new_password,
                 session=user.secret,
+                policy=policy,
                 address=visit.address,
             )
         except (SigninDeniedError, PasswordWeakError) as refused:
@@ -169,7 +175,7 @@ def handle_account_page(visit: ConsoleRequest) -> ConsoleResponse:
         status=status,
         refusal=refusal,
         done=error is None,
-        least=MIN_PASSWORD_LENGTH,
+        least=policy.password_min_length,
     )
 
 

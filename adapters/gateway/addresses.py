@@ -21,12 +21,17 @@ def get_client_address(scope: ASGIScope) -> str:
 
 
 def parse_networks(words: Iterable[str]) -> Sequence[Network]:
-    """Parse a list of proxy IP addresses and networks.
+    """Parse a list of IP addresses and networks. IPv4-mapped ones become IPv4 networks.
 
     Raises:
         ValueError: one is neither an address nor a network.
     """
-    return [ipaddress.ip_network(word, strict=False) for word in words]
+    return [_unmap_network(ipaddress.ip_network(word, strict=False)) for word in words]
+
+
+def _unmap_network(network: Network) -> Network:
+    mapped = getattr(network.network_address, "ipv4_mapped", None)
+    return ipaddress.IPv4Network((mapped, network.prefixlen - 96)) if mapped else network
 
 
 def is_in_networks(address: str | None, networks: Sequence[Network]) -> bool:
@@ -35,4 +40,5 @@ def is_in_networks(address: str | None, networks: Sequence[Network]) -> bool:
         found = ipaddress.ip_address(address or "")
     except ValueError:
         return False
+    found = getattr(found, "ipv4_mapped", None) or found
     return any(found in network for network in networks if network.version == found.version)

@@ -59,6 +59,7 @@ HTTP_STATUS_BY_CODE: Final[Mapping[str, int]] = {
     "signin.account-unknown": 404,
     "signin.denied": 401,
     "signin.forbidden": 403,
+    "signin.network": 403,
     "signin.other-province": 403,
     "signin.form-forged": 403,
     "signin.openid-refused": 401,

@@ -66,7 +66,11 @@ class GatewayRouter:
         self._shares = create_shares(settings)
         self._app: ASGIApp = self._route
         if settings.proxies:
-            self._app = ProxyHeadersMiddleware(self._route, trusted_hosts=list(settings.proxies))  # type: ignore[arg-type, assignment]
+            # A socket that listens on `::` reports an IPv4 proxy by its mapped address.
+            ipv4 = (network for network in self._proxies if network.version == 4)
+            trusted = [f"::ffff:{each.network_address}/{each.prefixlen + 96}" for each in ipv4]
+            trusted += map(str, self._proxies)
+            self._app = ProxyHeadersMiddleware(self._route, trusted_hosts=trusted)  # type: ignore[arg-type, assignment]
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle one HTTP request."""

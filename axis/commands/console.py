@@ -89,6 +89,7 @@ def add(
         office=office,
         province=province,
         key=None if openid else _read_access_key(session),
+        policy=session.settings.console,
         by=get_os_account(),
         now=datetime.now(UTC),
     )
@@ -115,6 +116,7 @@ def list_(session: CommandSession, as_json: bool) -> None:
       axis console account list --json
     """
     from axis.services.accounts.console_accounts import list_accounts
+    from axis.services.accounts.signin_policy import get_lockout_end
     from axis.services.offices.queries import load_current_directory
 
     accounts = list_accounts(session.engine)
@@ -133,10 +135,19 @@ def list_(session: CommandSession, as_json: bool) -> None:
             "created_at": account.created_at,
             "created_by": account.created_by,
             "first_password": account.must_change,
+            "locked_until": get_lockout_end(account, datetime.now(UTC)),
         }
         for account in accounts
     ]
-    columns = ("name", "role", "office", "created_at", "created_by", "first_password")
+    columns = (
+        "name",
+        "role",
+        "office",
+        "created_at",
+        "created_by",
+        "first_password",
+        "locked_until",
+    )
     if rows or as_json:
         print_rows(rows, as_json=as_json, columns=columns)
     else:
@@ -178,7 +189,7 @@ def remove(session: CommandSession, name: str, as_json: bool) -> None:
 def reset(session: CommandSession, name: str, as_json: bool) -> None:
     """Reset an account's password and authenticator secret.
 
-    All sessions of the account are ended.
+    All sessions of the account are ended, and a lockout is lifted.
 
     \b
     Examples:
@@ -187,9 +198,9 @@ def reset(session: CommandSession, name: str, as_json: bool) -> None:
     """
     from axis.services.accounts.console_accounts import reset_account
 
-    _print_credentials(
-        session, reset_account(session.engine, name, key=_read_access_key(session)), as_json=as_json
-    )
+    key, policy = _read_access_key(session), session.settings.console
+    credentials = reset_account(session.engine, name, key=key, policy=policy)
+    _print_credentials(session, credentials, as_json=as_json)
 
 
 def _read_access_key(session: CommandSession) -> bytes:

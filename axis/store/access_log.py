@@ -23,6 +23,7 @@ class SigninEvent(StrEnum):
     PASSWORD_CHANGED = "password changed"  # noqa: S105
     PASSWORD_CHANGE_FAILED = "password change failed"  # noqa: S105
     CREDENTIALS_RESET = "credentials reset"
+    ACCOUNT_LOCKED = "account locked"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

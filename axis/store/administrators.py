@@ -13,6 +13,8 @@ import sqlalchemy as sa
 from axis.store.tables.administrators import ADMIN_ACT, ADMIN_REQUEST, ADMINISTRATOR
 from axis.trust.roles import AdminRole
 
+_ACTIONS = sa.select(*(column for column in ADMIN_ACT.c if column.name != "is_logged"))
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AdminAction:
@@ -101,7 +103,7 @@ def select_admin_actions(
 ) -> Sequence[AdminAction]:
     """Return the commands that administrators have run, newest first."""
     c = ADMIN_ACT.c
-    query = sa.select(ADMIN_ACT).order_by(c.at.desc(), c.id).limit(limit)
+    query = _ACTIONS.order_by(c.at.desc(), c.id).limit(limit)
     if who:
         query = query.where(c.who.in_([who] if isinstance(who, str) else who))
     if command:
@@ -124,13 +126,28 @@ def select_actions_by_id(
     connection: sa.Connection, ids: Collection[UUID]
 ) -> dict[UUID, AdminAction]:
     """Return some recorded actions by their ids."""
-    rows = connection.execute(sa.select(ADMIN_ACT).where(ADMIN_ACT.c.id.in_(ids))) if ids else ()
+    rows = connection.execute(_ACTIONS.where(ADMIN_ACT.c.id.in_(ids))) if ids else ()
     return {r.id: AdminAction(**r._asdict() | {"role": AdminRole(r.role)}) for r in rows}
 
 
 def save_action_failure(connection: sa.Connection, ids: Collection[UUID], code: str) -> None:
     """Record that some actions ended with an error."""
-    connection.execute(sa.update(ADMIN_ACT).where(ADMIN_ACT.c.id.in_(ids)).values(failure=code))
+    update = sa.update(ADMIN_ACT).where(ADMIN_ACT.c.id.in_(ids))
+    connection.execute(update.values(failure=code, is_logged=None))
+
+
+def select_unlogged_actions(connection: sa.Connection, *, limit: int) -> list[AdminAction]:
+    """Return the oldest actions that are not in the process log, or have failed since."""
+    query = _ACTIONS.where(ADMIN_ACT.c.is_logged.is_(None)).order_by(ADMIN_ACT.c.at)
+    rows = connection.execute(query.limit(limit))
+    return [AdminAction(**row._asdict() | {"role": AdminRole(row.role)}) for row in rows]
+
+
+def mark_actions_logged(connection: sa.Connection, actions: Collection[AdminAction]) -> None:
+    """Record that actions are in the process log, except those that have failed meanwhile."""
+    for action in actions:
+        same = ADMIN_ACT.c.id == action.id, ADMIN_ACT.c.failure == action.failure
+        connection.execute(sa.update(ADMIN_ACT).where(*same).values(is_logged=True))
 
 
 def select_recorded_commands(connection: sa.Connection) -> set[str]:

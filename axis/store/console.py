@@ -30,6 +30,10 @@ class AccountRecord:
     openid_subject: str | None = None
     #: whoever issued its credentials, and whoever issued theirs; None for an earlier release
     issuers: Sequence[str] | None = None
+    password_set_at: datetime | None = None
+    failures: int = 0  #: consecutive failed attempts, of which the last was at ``failed_at``
+    failed_at: datetime | None = None
+    locked_until: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,10 +45,12 @@ class SessionRecord:
     seen_at: datetime
 
 
-def find_account(connection: sa.Connection, name: str) -> AccountRecord | None:
+def find_account(
+    connection: sa.Connection, name: str, *, for_update: bool = False
+) -> AccountRecord | None:
     """Return a console account by name, even if it was removed."""
     query = sa.select(CONSOLE_ACCOUNT).where(CONSOLE_ACCOUNT.c.name == name)
-    row = connection.execute(query).first()
+    row = connection.execute(query.with_for_update() if for_update else query).first()
     return AccountRecord(**row._asdict()) if row else None
 
 

@@ -34,6 +34,7 @@ from axis.services.accounts.console_accounts import (
     reset_account,
 )
 from axis.services.accounts.passwords import build_totp_uri
+from axis.services.accounts.signin_policy import get_lockout_end
 from axis.trust.roles import AdminRole, list_console_roles
 
 if TYPE_CHECKING:
@@ -71,6 +72,7 @@ def show_accounts(request: ConsoleRequest) -> ConsoleResponse:
         roles=list_roles(request.installation.engine),
         roles_of=list_console_roles,
         kinds=ConsoleAccountKind,
+        lockout_end=get_lockout_end,
         role_labels=ROLE_LABELS,
         office_of=office_of,
     )
@@ -91,6 +93,7 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             office=code if is_viewer else None,
             province=None if is_viewer else code,
             key=None if given["openid"] else request.installation.read_access_key(),
+            policy=request.installation.settings.console,
             by=request.person.name,
             now=request.now,
         )
@@ -131,6 +134,7 @@ def _prepare_reset(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             request.installation.engine,
             name,
             key=key,
+            policy=request.installation.settings.console,
             by=request.person.name,
             address=request.address,
         )

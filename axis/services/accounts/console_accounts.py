@@ -7,7 +7,7 @@ The kind of an account only decides which pages the console shows. As for comman
 from __future__ import annotations
 
 import hashlib
-import secrets
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -16,15 +16,15 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
 from axis.directory.scope import require_province
 from axis.errors import AxisError
 from axis.services.accounts.approvers import list_issuers, require_remaining_administrator
-from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
+from axis.services.accounts.errors import SigninDeniedError
 from axis.services.accounts.openid import OpenIDIdentity
 from axis.services.accounts.os_account import get_os_account
 from axis.services.accounts.passwords import (
-    MIN_PASSWORD_LENGTH,
     find_totp_step,
     generate_password,
     generate_totp_secret,
@@ -32,6 +32,13 @@ from axis.services.accounts.passwords import (
     verify_password,
 )
 from axis.services.accounts.signin_log import record_signin_event
+from axis.services.accounts.signin_policy import (
+    DEFAULT_POLICY,
+    count_failure,
+    get_lockout_end,
+    validate_new_password,
+)
+from axis.settings import ConsoleSettings
 from axis.store import console
 from axis.store.access_log import SigninEvent
 from axis.store.administrators import close_console_requests, list_account_roles, save_account_roles
@@ -44,6 +51,8 @@ from axis.trust.effects import RightChange
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole, list_console_roles
 
 MAX_NAME_LENGTH: Final = 64
+#: Counting a failure takes at least this long, so that its commit does not reveal the account.
+_COUNTING_S: Final = 0.05
 _SECRET_OWNER: Final = "console"  # noqa: S105
 
 
@@ -88,6 +97,7 @@ def add_account(
     key: bytes | None,
     by: str,
     now: datetime,
+    policy: ConsoleSettings = DEFAULT_POLICY,
 ) -> AccountCredentials | None:
     """Create a console account and return its initial credentials.
 
@@ -120,7 +130,9 @@ def add_account(
         roles = list_console_roles(all_roles, name) | ({role} if role and all_roles else set())
         _review(connection, "add", name, kind, office_id, roles)
         account = create_openid_account(connection, name, kind, office_id=office_id, by=by, now=now)
-        credentials = _renew_credentials(connection, account, key) if key is not None else None
+        credentials = (
+            None if key is None else _renew_credentials(connection, account, key, policy, now)
+        )
         console.update_account(connection, name, issuers=_list_issuers(connection, by))
         if roles:
             own = roles.difference(all_roles.get(name, ()))
@@ -174,9 +186,15 @@ def list_accounts(engine: sa.Engine) -> Sequence[AccountRecord]:
 
 
 def reset_account(
-    engine: sa.Engine, name: str, *, key: bytes, by: str | None = None, address: str = ""
+    engine: sa.Engine,
+    name: str,
+    *,
+    key: bytes,
+    by: str | None = None,
+    address: str = "",
+    policy: ConsoleSettings = DEFAULT_POLICY,
 ) -> AccountCredentials:
-    """Give an account a new password and authenticator secret, and end its sessions.
+    """Give an account a new password and authenticator secret, and end its sessions and lockout.
 
     The access log records ``by`` with their network ``address``, which a command does not have.
 
@@ -191,7 +209,7 @@ def reset_account(
         issuers = _list_issuers(connection, by)
         if get_acting_console_account() == name:  # its former issuers may be the ones who act
             issuers = issuers[1:]
-        credentials = _renew_credentials(connection, account, key)
+        credentials = _renew_credentials(connection, account, key, policy, now)
         console.update_account(connection, name, issuers=issuers)
         if get_acting_console_account() != name:  # its former holder may have made them
             close_console_requests(connection, name, now)
@@ -248,13 +266,15 @@ def authenticate_with_password(
     *,
     key: Callable[[], bytes],
     now: datetime,
+    address: str = "",
+    policy: ConsoleSettings = DEFAULT_POLICY,
 ) -> AccountRecord:
     """Verify a user's password and one-time code, and return the account.
 
     Each one-time code can be used only once.
 
     Raises:
-        SigninDeniedError: name, password or code is wrong.
+        SigninDeniedError: name, password or code is wrong, or the account is locked.
         DatabaseUnavailableError: this cannot be checked now.
     """
     with transaction(engine) as connection:
@@ -262,22 +282,60 @@ def authenticate_with_password(
     password_hash = account.password if account is not None and account.removed_at is None else None
     # Check a password even if there is no account: the response time must not reveal names.
     is_correct = verify_password(password_hash, password)
-    if account is None or account.totp is None or not is_correct:
-        raise SigninDeniedError
-    secret = decrypt_secret(
-        key(), account.totp, secret_id=account.name, system_id=_SECRET_OWNER
-    ).decode()
-    step = find_totp_step(secret, "".join(code.split()), now)
-    if step is None:
-        raise SigninDeniedError
-    with transaction(engine) as connection:
-        if not console.mark_totp_step_used(connection, account, step):
-            raise SigninDeniedError  # the code was already used, perhaps by an observer
-    return account
+    if account is not None and account.totp is not None and is_correct:
+        secret = decrypt_secret(
+            key(), account.totp, secret_id=account.name, system_id=_SECRET_OWNER
+        ).decode()
+        step = find_totp_step(secret, "".join(code.split()), now)
+        if step is not None:
+            with transaction(engine) as connection:
+                is_open = _find_unlocked_account(connection, name, now) is not None
+                if is_open and console.mark_totp_step_used(connection, account, step):
+                    console.update_account(connection, name, failures=0, locked_until=None)
+                    return account
+    _count_failed_attempt(engine, policy, name, address, now)
+    raise SigninDeniedError
+
+
+def _find_unlocked_account(
+    connection: sa.Connection, name: str, now: datetime
+) -> AccountRecord | None:
+    """Return an account that has a password and no lockout, and hold its row until the commit.
+
+    Every attempt calls this after hashing, so concurrent attempts are decided one at a time.
+    """
+    account = console.find_account(connection, name, for_update=True)
+    return account if account and account.password and not get_lockout_end(account, now) else None
+
+
+def _count_failed_attempt(
+    engine: sa.Engine, policy: ConsoleSettings, name: str, address: str, now: datetime
+) -> None:
+    """Count a failed attempt towards the account's lockout."""
+    if policy.lockout_failures:
+        deadline = time.monotonic() + _COUNTING_S
+        with transaction(engine) as connection:
+            if account := _find_unlocked_account(connection, name, now):
+                failures, until = count_failure(policy, account, now)
+                console.update_account(
+                    connection, name, failures=failures, failed_at=now, locked_until=until
+                )
+                if until is not None:
+                    end = until.astimezone(VIETNAM_TIMEZONE).isoformat(timespec="seconds")
+                    event = SigninEvent.ACCOUNT_LOCKED
+                    record_signin_event(connection, event, name, address, f"until={end}", now=now)
+        time.sleep(max(0, deadline - time.monotonic()))
 
 
 def change_password(
-    engine: sa.Engine, name: str, before: str, after: str, *, session: str = "", address: str = ""
+    engine: sa.Engine,
+    name: str,
+    before: str,
+    after: str,
+    *,
+    session: str = "",
+    address: str = "",
+    policy: ConsoleSettings = DEFAULT_POLICY,
 ) -> None:
     """Set a password chosen by the user, and end the account's other sessions.
 
@@ -288,25 +346,33 @@ def change_password(
         after: the new password.
         session: the secret of the session that stays open.
         address: the client's network address, for the access log.
+        policy: the settings for passwords and lockout.
 
     Raises:
-        SigninDeniedError: the current password is wrong, or was changed meanwhile.
-        PasswordWeakError: the new password is too short, or the same as before.
+        SigninDeniedError: the current password is wrong or outdated, or the account is locked.
+        PasswordWeakError: the new password is too short, easy to guess, or the same as before.
     """
     with transaction(engine) as connection:
         password_hash = _require_account(connection, name).password
-    if password_hash is None or not verify_password(password_hash, before):
+    is_correct, now = verify_password(password_hash, before), datetime.now(UTC)
+    with transaction(engine) as connection:
+        is_open = _find_unlocked_account(connection, name, now) is not None
+    if not (is_correct and is_open):
+        _count_failed_attempt(engine, policy, name, address, now)
         raise SigninDeniedError
-    if secrets.compare_digest(before.encode(), after.encode()):
-        raise PasswordWeakError(least=MIN_PASSWORD_LENGTH)
+    validate_new_password(policy, name, before, after)
     hashed = hash_password(after)
     with transaction(engine) as connection:
         if not console.update_account(
-            connection, name, if_password=password_hash, password=hashed, must_change=False
+            connection,
+            name,
+            if_password=password_hash,
+            password=hashed,
+            must_change=False,
+            password_set_at=now,
         ):
             raise SigninDeniedError
         console.delete_account_sessions(connection, name, but=hash_session_secret(session))
-        now = datetime.now(UTC)
         record_signin_event(connection, SigninEvent.PASSWORD_CHANGED, name, address, now=now)
 
 
@@ -356,10 +422,16 @@ def _require_account(
 
 
 def _renew_credentials(
-    connection: sa.Connection, account: AccountRecord, key: bytes
+    connection: sa.Connection,
+    account: AccountRecord,
+    key: bytes,
+    policy: ConsoleSettings,
+    now: datetime,
 ) -> AccountCredentials:
     credentials = AccountCredentials(
-        name=account.name, password=generate_password(), totp=generate_totp_secret()
+        name=account.name,
+        password=generate_password(policy.password_min_length),
+        totp=generate_totp_secret(),
     )
     sealed = encrypt_secret(
         key, credentials.totp.encode(), secret_id=account.name, system_id=_SECRET_OWNER
@@ -371,6 +443,9 @@ def _renew_credentials(
         totp=sealed,
         totp_step=None,
         must_change=True,
+        password_set_at=now,
+        failures=0,
+        locked_until=None,
     ):
         raise AxisError("signin.account-unknown", name=account.name)
     return credentials

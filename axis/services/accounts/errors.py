@@ -24,3 +24,9 @@ class PasswordWeakError(AxisError):
     """Raised when a new password is too short or the same as the previous one."""
 
     code = "signin.password-weak"
+
+
+class PasswordCommonError(PasswordWeakError):
+    """Raised when a new password is easy to guess."""
+
+    code = "signin.password-common"

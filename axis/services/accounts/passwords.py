@@ -31,12 +31,13 @@ _TOTP_WINDOW: Final = 1
 _ARGON2_COST: Final = {"iterations": 3, "lanes": 4, "memory_cost": 64 * 1024}
 
 
-def generate_password() -> str:
-    """Generate a random password with about 98 bits of entropy.
+def generate_password(min_length: int = MIN_PASSWORD_LENGTH) -> str:
+    """Generate a random password with at least 98 bits of entropy.
 
-    It consists of five groups of four letters.
+    It consists of five groups of four letters, or as many groups as ``min_length`` requires.
     """
-    return "-".join("".join(secrets.choice(_PASSWORD_ALPHABET) for _ in range(4)) for _ in range(5))
+    groups = range(max(5, min_length // 5 + 1))
+    return "-".join("".join(secrets.choice(_PASSWORD_ALPHABET) for _ in range(4)) for _ in groups)
 
 
 def generate_totp_secret() -> str:

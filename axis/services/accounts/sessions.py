@@ -21,6 +21,7 @@ from axis.services.accounts.approvers import list_issuers
 from axis.services.accounts.console_accounts import ConsoleAccountKind, hash_session_secret
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.signin_log import record_signin_event
+from axis.services.accounts.signin_policy import is_password_expired
 from axis.store.access_log import SigninEvent
 from axis.store.administrators import list_account_roles
 from axis.store.console import (
@@ -45,6 +46,7 @@ class SessionTimeouts:
 
     idle: timedelta
     whole: timedelta
+    password: timedelta | None = None  #: the age from which a password must be changed
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,6 +61,7 @@ class ConsoleUser:
     #: for a viewer, the provinces whose accounts have issued its credentials
     issuing_province_ids: tuple[str, ...] = ()
     is_also_operator: bool = False  #: it is a registrar's account with the operator role
+    has_expired_password: bool = False
 
     def has_kind(self, *kinds: ConsoleAccountKind) -> bool:
         """Return whether the user may open the pages for one of these kinds of account."""
@@ -128,11 +131,13 @@ def authenticate_session(
     if now - session.seen_at > SESSION_TOUCH_INTERVAL:
         with transaction(engine) as connection:
             touch_session(connection, hash_session_secret(secret), at=now)
+    is_expired = is_password_expired(account, terms.password, now)
     return ConsoleUser(
         name=account.name,
         kind=ConsoleAccountKind(account.kind),
         office_id=account.office_id,
-        must_change=account.must_change,
+        must_change=account.must_change or is_expired,
+        has_expired_password=is_expired,
         secret=secret,
         issuing_province_ids=provinces,
         is_also_operator=is_also_operator,

@@ -26,6 +26,7 @@ from axis.store.console import find_account
 from axis.store.engine import open_read_connection, transaction
 
 log = logging.getLogger(__name__)
+log.setLevel(logging.INFO)  # `[logs] level` must not hide security events
 
 #: In this time, a process writes at most ``MAX_SINGLE_FAILURES`` and ``MAX_SUMMARIES`` rows.
 WINDOW_S: Final = 300.0
@@ -47,7 +48,7 @@ def record_signin_event(
     now: datetime,
     count: int = 1,
 ) -> None:
-    """Add a row for an event of an account, or for ``count`` failures.
+    """Add a row for an event of an account, or for ``count`` failures, and log it.
 
     Raises:
         AxisError: ``admin.not-recorded``: the database refuses the row.
@@ -62,6 +63,8 @@ def record_signin_event(
         if error.connection_invalidated:
             raise  # the transaction reports an outage
         raise AxisError("admin.not-recorded", reason=str(error.orig).strip()) from error
+    fields = {"account": who, "address": address, "count": count, "details": details}
+    log.info(event.value, extra=fields)
 
 
 def list_signin_events(*, only_failures: bool) -> list[SigninEvent]:

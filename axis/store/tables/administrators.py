@@ -32,8 +32,10 @@ ADMIN_ACT = sa.Table(
     sa.Column("approved_by", sa.String(255)),
     sa.Column("is_console", sa.Boolean),  # null if an earlier release has recorded it
     sa.Column("failure", sa.String(64)),  # the error that ended it; the ledger's digest lacks it
+    sa.Column("is_logged", sa.Boolean),  # null until the scheduler has written it to its log
     sa.Index("ix_admin_act_at", "at"),
 )
+add_index(ADMIN_ACT, "ix_admin_act_unlogged", "at", where="is_logged is null")
 
 #: One row for each command that needs approval by a second person.
 ADMIN_REQUEST = sa.Table(
@@ -92,6 +94,10 @@ CONSOLE_ACCOUNT = sa.Table(
     sa.Column("openid_issuer", sa.Text),  # with the subject, the identity of the first sign-in
     sa.Column("openid_subject", sa.Text),
     sa.Column("issuers", JsonType),  # everyone who may know its credentials; null: ``created_by``
+    sa.Column("password_set_at", UtcTimestamp),  # null: ``created_at``
+    sa.Column("failed_at", UtcTimestamp),
+    sa.Column("locked_until", UtcTimestamp),
+    sa.Column("failures", sa.Integer, nullable=False, server_default="0"),  # towards a lockout
 )
 
 #: One row for each browser that is signed in; only a digest of the secret is stored.

@@ -29,6 +29,7 @@ from axis.operations.alerts.direct import MonitorWatchdog
 from axis.operations.alerts.probes import probe_supporting_servers
 from axis.operations.alerts.watch import HealthMonitor
 from axis.services.accounts.access_log_days import record_daily_digests
+from axis.services.accounts.action_log import log_admin_actions
 from axis.services.attachments.inspection.quarantine import apply_recent_blocks
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.audit.renewal import renew_evidence_records
@@ -174,10 +175,12 @@ class SchedulerProcess:
         fetch_responses = partial(asyncio.to_thread, upkeep.fetch_ocsp_responses)
         retry_lists = partial(asyncio.to_thread, upkeep.retry_revocation_lists)
         index_and_count = partial(self._run_unless_ahead, follower.run_round)
+        log_actions = partial(asyncio.to_thread, log_admin_actions, self._engine)
         signxml_s = settings.trust.signxml_every_s
         repeat = partial(run_periodically, self._engine, self._clock)
         works = [
             repeat("CRL", retry_lists, every_s=OCSP_EVERY_S),
+            repeat("action log", log_actions, every_s=5),
             repeat("evidence records", renew_records, every_s=3600),
             repeat("upkeep", maintain, every_s=settings.trust.fetch_every_s),
             repeat(

@@ -29,6 +29,7 @@ _VIETNAMESE_WORDS: Final = {
     "sign-out": "đăng xuất",
     "password changed": "đổi mật khẩu",
     "password change failed": "đổi mật khẩu thất bại",
+    "account locked": "tạm khóa tài khoản",
     "credentials reset": "cấp lại mật khẩu và mã xác thực",
 }
 #: For each table: the sheet's names, the number of printed columns, and the columns' headings.
