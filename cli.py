@@ -8,7 +8,6 @@ import io
 import os
 import sys
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import Final
 
 import click
@@ -452,9 +451,14 @@ def _open_session(context: click.Context, lang: str | None, config: str | None) 
     session = CommandSession(lang=lang, config=config, adapters=adapter_processes)
     context.obj = session
     context.call_on_close(session.close)
+    # A person who returns may be the only one who can approve the new roles.
+    session.admits_departed = context.meta["axis.words"][:2] == ["admin", "approve"]
     if "SUDO_UID" in os.environ and os.name == "posix" and os.getuid() != 0:
-        with suppress(AxisError):  # the settings tell whether sudo's caller is to be believed
+        try:  # the settings tell whether sudo's caller is to be believed
             session.load_configured_settings()
+        except AxisError as error:
+            if error.code == "admin.departed":  # any command could use the service's files
+                raise
 
 
 axis = LazyCommandGroup(

@@ -9,10 +9,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from functools import cached_property, partial
 from typing import Final
 
-from starlette.types import ASGIApp, Receive, Scope, Send
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from adapters.console.download_sender import MAX_STATIC_DOWNLOADS, DownloadSender
 from adapters.console.pages import PAGE_ROUTES, PageRoute
@@ -108,11 +109,24 @@ class ConsoleApp:
             render_error = partial(self._build_error_response, request)
             sender = self._static_downloads if response.is_static else self._downloads
             account = request.signed_in.name if request.signed_in else None
-            await sender.send(
-                response, receive, send, render_error, with_body=with_body, account=account
-            )
+            send = partial(self._send_while_signed_in, request, send)
+            with suppress(SessionExpiredError):  # the server closes an incomplete response
+                await sender.send(
+                    response, receive, send, render_error, with_body=with_body, account=account
+                )
         else:
             await response.send(send, with_body=with_body)
+
+    async def _send_while_signed_in(
+        self, request: ConsoleRequest, send: Send, message: Message
+    ) -> None:
+        """Send a part of a download, or raise ``SessionExpiredError`` if its session has ended."""
+        if message.get("more_body"):
+            engine, secret = self._installation.engine, request.person.secret
+            await asyncio.to_thread(
+                authenticate_session, engine, secret, terms=self._terms, now=request.now
+            )
+        await send(message)
 
     @cached_property
     def _fallback(self) -> ConsoleApp:

@@ -162,6 +162,20 @@ def revoke_system_secrets(
     return _revoke_all_credentials(connection, ACCESS_SECRET, system_id, at=at, but=but)
 
 
+def select_issued_credentials(
+    connection: sa.Connection, by: Collection[str], now: datetime
+) -> list[tuple[str, str, str]]:
+    """Return the kind, id and system of the valid tokens and secrets with certain authors."""
+    return [
+        (kind, row.id, row.system_id)
+        for kind, table in (("token", ACCESS_TOKEN), ("secret", ACCESS_SECRET))
+        for row in connection.execute(
+            _build_credentials_query(table, None).where(table.c.created_by.in_(by))
+        )
+        if all(end is None or end > now for end in (row.expires_at, row.revoked_at))
+    ]
+
+
 def insert_client_certificate(connection: sa.Connection, bound: ClientCertificate) -> bool:
     """Allow a system to authenticate with a registered certificate.
 

@@ -5,15 +5,18 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, Final
 from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.store.records import select_record, upsert_record
 from axis.store.tables.administrators import ADMIN_ACT, ADMIN_REQUEST, ADMINISTRATOR
 from axis.trust.roles import AdminRole
 
 _ACTIONS = sa.select(*(column for column in ADMIN_ACT.c if column.name != "is_logged"))
+#: Starts the name of the installation record that says when a person has left.
+DEPARTURE_PREFIX: Final = "departure "
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -83,6 +86,27 @@ def save_account_roles(
     for role in sorted(set(roles) - set(current)):
         row = {"account": account, "role": role.value, "given_at": now, "given_by": by}
         connection.execute(sa.insert(ADMINISTRATOR).values(row))
+
+
+def has_held_roles(connection: sa.Connection, accounts: Collection[str]) -> bool:
+    """Return whether one of some accounts has ever had a role."""
+    query = sa.select(ADMINISTRATOR.c.role).where(ADMINISTRATOR.c.account.in_(accounts))
+    return connection.scalar(query.limit(1)) is not None
+
+
+def save_departure(connection: sa.Connection, name: str, *, by: str, now: datetime) -> None:
+    """Record that the access of an operating system account has ended."""
+    upsert_record(connection, _name_departure(name), {"at": now.isoformat(), "by": by})
+
+
+def has_departed(connection: sa.Connection, name: str) -> bool:
+    """Return whether an operating system account's access has ended, and it has no new role."""
+    is_recorded = bool(select_record(connection, _name_departure(name)))
+    return is_recorded and name not in list_account_roles(connection)
+
+
+def _name_departure(name: str) -> str:
+    return f"{DEPARTURE_PREFIX}{name}"[:100]  # the width of the column
 
 
 def insert_admin_action(connection: sa.Connection, act: AdminAction) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from adapters.console.admin.forms import (
@@ -11,6 +12,7 @@ from adapters.console.admin.forms import (
     FieldKind,
     FormField,
     FormInput,
+    SummaryTable,
 )
 from adapters.console.admin.office_fields import OFFICE_LOOKUP
 from adapters.console.labels import get_label, list_choices
@@ -23,6 +25,7 @@ from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.scope import require_province
 from axis.directory.values import Office
 from axis.errors import AxisError
+from axis.operations.departure_steps import list_remaining_steps
 from axis.services.accounts.admin_actions import list_roles, set_roles
 from axis.services.accounts.console_accounts import (
     MAX_NAME_LENGTH,
@@ -33,6 +36,7 @@ from axis.services.accounts.console_accounts import (
     list_accounts,
     reset_account,
 )
+from axis.services.accounts.departures import end_access
 from axis.services.accounts.passwords import build_totp_uri
 from axis.services.accounts.signin_policy import get_lockout_end
 from axis.trust.roles import AdminRole, list_console_roles
@@ -203,8 +207,31 @@ def _prepare_roles(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     )
 
 
-def _prepare_role_removal(request: ConsoleRequest, given: FormInput) -> ActionPlan:
-    return _prepare_roles(request, FormInput({**given.values, "roles": ""}, {}, given.why))
+def _prepare_departure(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, scope, now = request.say, request.scope, request.now
+    engine, settings = request.installation.engine, request.installation.settings
+    name = _require_account(request, given["account"]) if scope else given["account"]
+    remaining = SummaryTable(
+        title=say("Các việc còn lại", "Remaining steps"),
+        columns=(say("Việc cần làm", "Step"), say("Lệnh trên máy chủ", "Command on the server")),
+        rows=[
+            (say(step.text), step.command)
+            for step in list_remaining_steps(engine, settings, name, now=now, scope=scope)
+        ],
+    )
+    tables = [remaining] if remaining.rows else []
+
+    def apply() -> ActionResult:
+        end_access(engine, settings, name, by=request.person.name, now=now)
+        message = say(f"Đã chấm dứt quyền truy cập của {name}.", f"The access of {name} has ended.")
+        return replace(_build_result(request, message), tables=tables)
+
+    summary = say(
+        f"Quyền, tài khoản, phiên làm việc, yêu cầu đang chờ và phê duyệt chưa sử dụng của {name} "
+        "sẽ hết hiệu lực.",
+        f"The roles, account, sessions, open requests and unused approvals of {name} will end.",
+    )
+    return ActionPlan(apply=apply, summary=summary, tables=tables)
 
 
 def _require_account(request: ConsoleRequest, name: str) -> str:
@@ -339,12 +366,13 @@ FORMS: Final = (
         path="/admin/account/revoke-roles",
         command="admin remove",
         section=SECTION,
-        title=BilingualText(vi="Thu hồi mọi quyền", en="Revoke all roles"),
+        title=BilingualText(vi="Chấm dứt quyền truy cập", en="End a person’s access"),
         description=BilingualText(
-            vi="Tài khoản sẽ không thay đổi được dữ liệu nữa.",
-            en="The account will no longer be able to make changes.",
+            vi="Dùng khi cán bộ nghỉ việc hoặc chuyển công tác. Nhật ký thao tác vẫn được giữ lại.",
+            en="Use this form when a person leaves. The record of their actions is kept.",
         ),
         fields=(_ACCOUNT_FIELD,),
-        prepare=_prepare_role_removal,
+        prepare=_prepare_departure,
+        is_scoped=True,
     ),
 )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 from uuid import UUID
@@ -17,6 +18,7 @@ from axis.commands.support.output import (
     iter_limited,
     json_option,
     print_json_object,
+    print_line,
     print_message,
     print_rows,
 )
@@ -101,23 +103,60 @@ def role(session: CommandSession, account: str, roles: tuple[str, ...], as_json:
 
 @click.command
 @click.argument("account")
+@click.option("--dry-run", is_flag=True, help="Show the effect without changing anything.")
 @json_option
 @click.pass_obj
-def remove(session: CommandSession, account: str, as_json: bool) -> None:
-    """Revoke all roles of an account.
+def remove(session: CommandSession, account: str, dry_run: bool, as_json: bool) -> None:
+    """End all access of a person who leaves.
 
-    The history of the account's actions is kept.
+    The person's roles, console account, sessions, open requests and unused approvals end, and
+    further commands are refused. The history of the person's actions is kept.
+
+    The command lists the steps that remain for root, and the credentials that the person may know.
+    Run it again to see what is left.
 
     \b
     Examples:
-      axis admin remove nam
+      axis admin remove nam --dry-run
       axis admin remove nam --why "chuyển công tác" --json
     """
-    from axis.services.accounts.admin_actions import set_roles
+    from axis.operations.departure_steps import list_remaining_steps
+    from axis.services.accounts.departures import end_access
     from axis.services.accounts.os_account import get_os_account
 
-    set_roles(session.engine, account, (), by=get_os_account(), now=datetime.now(UTC))
-    _print_roles(account, (), as_json=as_json)
+    engine, settings, now = session.engine, session.settings, datetime.now(UTC)
+    ended = end_access(engine, settings, account, by=get_os_account(), now=now, dry_run=dry_run)
+    steps = [
+        {**asdict(step), "text": step.text.in_language(session.lang)}
+        for step in list_remaining_steps(engine, settings, account, now=now)
+    ]
+    if as_json:
+        print_json_object(
+            {
+                "account": account,
+                "roles": [],
+                "dry_run": dry_run,
+                "revoked_roles": ended.roles,
+                "console_account_removed": ended.console_account is not None,
+                "closed_requests": ended.requests,
+                "remaining": steps,
+            }
+        )
+        return
+    if dry_run:
+        print_message("{account} would lose all access; nothing was changed", account=account)
+    else:
+        print_message("the access of {account} has ended", account=account)
+    print_message(
+        "revoked roles: {roles}; removed console accounts: {accounts}; closed requests: {requests}",
+        roles=", ".join(ended.roles) or "–",
+        accounts=int(ended.console_account is not None),
+        requests=len(ended.requests),
+    )
+    for step in steps:
+        print_line(f"# {step['text']}")
+        if step["command"]:
+            print_line(step["command"])
 
 
 @click.command("list")
@@ -322,9 +361,7 @@ def _print_roles(account: str, roles: Collection[AdminRole], *, as_json: bool) -
     if as_json:
         print_json_object({"account": account, "roles": names})
         return
-    print_message(
-        "{account}: {roles}", account=account, roles=", ".join(names) or translate("no role")
-    )
+    print_message("{account}: {roles}", account=account, roles=", ".join(names))
 
 
 def _abbreviate_arguments(arguments: object) -> str:

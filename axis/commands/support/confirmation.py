@@ -31,8 +31,8 @@ CONFIRMATION_WARNINGS: Final[Mapping[str, str]] = {
     "enrollment reject": "Enrollment request {enrollment_id} will be rejected, and its bundle and "
     "access token "
     "will become invalid.",
-    "admin remove": "Account {account} will lose all its roles and will no longer be able to make "
-    "changes.",
+    "admin remove": "Account {account} will lose all access: its roles, console account, sessions "
+    "and open requests.",
     "console account remove": "Account {name} will no longer be able to sign in, and all its "
     "sessions "
     "will end "
@@ -70,7 +70,7 @@ def with_confirmation(command: click.Command, words: str) -> click.Command:
     @wraps(original_callback)
     def callback(*arguments: Any, **values: Any) -> Any:
         context = click.get_current_context()
-        if not context.meta.get(_YES_META_KEY):
+        if not (context.meta.get(_YES_META_KEY) or values.get("dry_run")):
             _prompt_for_confirmation(context, translate(warning).format_map(context.params), words)
         return original_callback(*arguments, **values)
 

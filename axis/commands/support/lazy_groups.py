@@ -143,6 +143,7 @@ class LazyCommandGroup(click.Group):
             raise click.UsageError(f"{message} {hint}".strip(), ctx) from None
         if command is not None and not isinstance(command, click.Group):
             _refuse_repeated_filters(command, ctx, rest)
+        ctx.meta.setdefault("axis.words", [name, *rest])  # for the top-level callback
         return name, command, rest
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

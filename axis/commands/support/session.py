@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from datetime import UTC, datetime
 from functools import cached_property
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
@@ -27,6 +28,7 @@ class CommandSession:
         self.adapters = adapters
         self.lang = cast("Lang", lang)
         self.access: DocumentAccess | None = None  #: set once the account may read documents
+        self.admits_departed = False  #: the command itself decides about people who have left
         self._config = Path(config) if config else None
 
     @cached_property
@@ -74,7 +76,19 @@ class CommandSession:
         config = self.find_settings_file()
         settings = load_settings(self._config, anew=ignore_running)
         assume_service_account(settings.home, config)  # no command finds the home without this
+        self._refuse_departed_caller(settings)
         return settings
+
+    def _refuse_departed_caller(self, settings: Settings) -> None:
+        from axis.services.accounts.os_account import get_os_account
+        from axis.services.accounts.os_groups import is_machine_account
+
+        if self.admits_departed or find_spec("axis.store") is None:  # an office's PC has no server
+            return
+        if not is_machine_account(name := get_os_account()):
+            from axis.services.accounts.departures import refuse_departed_account
+
+            refuse_departed_account(settings, name)
 
     @cached_property
     def engine(self) -> Engine:
@@ -95,6 +109,7 @@ class CommandSession:
 
     def renew_resolver(self) -> SelectionResolver:
         """Replace the resolver, so that a command that waits sees the present."""
+        self._refuse_departed_caller(self.settings)
         vars(self).pop("resolver", None)
         return self.resolver
 

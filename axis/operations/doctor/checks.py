@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from axis.operations.doctor import (
+    administrators,
     authority,
     database,
     machine,
@@ -270,6 +271,16 @@ ALL_CHECKS: Final = (
         why_en="documents for these offices are held until a system connects",
         why_vi="văn bản gửi đến các cơ quan này bị tạm giữ cho đến khi có hệ thống kết nối",
         needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
+        name="administrators",
+        look=administrators.check_administrators,
+        en="two administrators who can request and approve a recovery",
+        vi="hai quản trị viên có thể yêu cầu và phê duyệt việc khôi phục",
+        why_en="after a restore, the axis stays stopped until two administrators resume it",
+        why_vi="sau khi khôi phục, Trục chỉ hoạt động lại khi có hai quản trị viên đồng ý",
+        needs=_NEEDS_DATABASE,
+        is_watched=False,
     ),
     HealthCheck(
         name="authority",

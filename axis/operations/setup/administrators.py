@@ -4,23 +4,34 @@ from __future__ import annotations
 
 import grp
 import json
+import pwd
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
 from axis.durable import write_durably
-from axis.operations.setup.machine import PROGRAM, is_successful, run_program
+from axis.operations.backup.folder import act_as
+from axis.operations.setup.machine import HOME, PROGRAM, is_successful, run_program
+from axis.services.accounts.departures import DEPARTED_FOLDER
 from axis.services.accounts.os_account import has_os_account
+from axis.services.accounts.os_groups import ADMIN_GROUP
 
 #: Names the administrators until they have their roles and have been shown their passwords.
 _PENDING: Final = Path("/etc/axis/new-administrators")
 _GRANTING: Final = Path("/etc/axis/new-administrators.granting")
-_GROUP: Final = "axis-admin"
 
 
 def list_administrators() -> set[str]:
-    """Return the accounts that can run the ``axis`` command, or soon will."""
-    return {*_list_pending(), *grp.getgrnam(_GROUP).gr_mem}
+    """Return the accounts that can run the ``axis`` command, soon will, or could until they left.
+
+    Setup must not ask for a person who has left, unless the machine is new and has nobody yet.
+    """
+    names = {*_list_pending(), *grp.getgrnam(ADMIN_GROUP).gr_mem}
+    if names:
+        with suppress(OSError), act_as(pwd.getpwnam("axis")):
+            names.update(path.name for path in (HOME / DEPARTED_FOLDER).iterdir())
+    return names
 
 
 def create_os_accounts(names: Sequence[str] | None) -> None:
@@ -31,8 +42,8 @@ def create_os_accounts(names: Sequence[str] | None) -> None:
         if not has_os_account(name):
             own_group = "-N" if is_successful("getent", "group", name) else "-U"
             run_program("useradd", "--create-home", "--shell=/bin/bash", own_group, name)
-        run_program("usermod", "--append", f"--groups={_GROUP}", name)
-    run_program("install", "-d", "-o", "axis", "-g", _GROUP, "-m", "2770", "/srv/axis")
+        run_program("usermod", "--append", f"--groups={ADMIN_GROUP}", name)
+    run_program("install", "-d", "-o", "axis", "-g", ADMIN_GROUP, "-m", "2770", "/srv/axis")
 
 
 def grant_roles(show: Callable[[dict[str, str]], None]) -> list[str]:

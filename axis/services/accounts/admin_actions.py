@@ -28,6 +28,7 @@ from axis.ledger.events import LedgerEvent
 from axis.services.accounts.approvers import (
     is_needed_nominee,
     is_related_approver,
+    is_removal_without_approver,
     require_remaining_administrator,
 )
 from axis.services.accounts.os_account import has_os_account
@@ -35,6 +36,7 @@ from axis.store.administrators import (
     AdminAction,
     ApprovalRequest,
     delete_request_inputs,
+    has_departed,
     insert_admin_action,
     insert_approval_request,
     list_account_roles,
@@ -269,7 +271,11 @@ def authorize_approver(engine: sa.Engine, request: ApprovalRequest, order: Admin
 def _require_approver_role(
     connection: sa.Connection, request: ApprovalRequest, order: AdminCommand
 ) -> None:
-    if not is_needed_nominee(connection, request, order.who):
+    if is_needed_nominee(connection, request, order.who):
+        return
+    if has_departed(connection, order.account):
+        raise AxisError("admin.departed", account=order.who)
+    if order.account != "root" or not is_removal_without_approver(connection, request):
         require_role(connection, order)
 
 
@@ -355,7 +361,7 @@ def set_roles(
                 raise AxisError("admin.ambiguous-name", account=name)
         else:
             on_server = roles - set(before.get(console_key, ()))
-        review_change(connection, *_describe_role_change(name, old, roles))
+        review_change(connection, *describe_role_change(name, old, roles))
         save_account_roles(connection, name, on_server, by=by, now=now)
         save_account_roles(connection, console_key, roles - on_server, by=by, now=now)
         if not any(_is_national(connection, key) for key in _list_administrators(connection)):
@@ -385,9 +391,10 @@ def _is_console_only(connection: sa.Connection, name: str, *, has_server_roles: 
     return get_acting_console_account() is not None or (is_limited and not has_server_roles)
 
 
-def _describe_role_change(
+def describe_role_change(
     name: str, old: set[AdminRole], new: set[AdminRole]
 ) -> Iterator[RightChange]:
+    """Yield the effect of replacing an account's roles."""
     from axis.trust.effects import RightChange  # slow to import for a role check
 
     for command, roles, vi, en in (

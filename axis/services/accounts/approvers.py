@@ -11,7 +11,7 @@ from axis.errors import AxisError
 from axis.services.accounts.os_account import has_os_account
 from axis.store.administrators import ApprovalRequest, list_account_roles
 from axis.store.console import find_account, select_accounts
-from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role
+from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role, list_console_roles
 
 
 def list_issuers(connection: sa.Connection, account: str) -> list[str]:
@@ -57,11 +57,36 @@ def is_needed_nominee(connection: sa.Connection, request: ApprovalRequest, name:
     nominee = str(request.arguments.get("account", "")).removeprefix(CONSOLE_PREFIX)
     if request.command not in ("admin add", "admin role") or nominee != name:
         return False
-    others = _list_national_administrators(connection)
+    others = list_national_administrators(connection)
     return all(is_related_approver(connection, request, key) for key in others)
 
 
-def _list_national_administrators(connection: sa.Connection) -> list[str]:
+def is_removal_without_approver(connection: sa.Connection, request: ApprovalRequest) -> bool:
+    """Return whether a request removes a person, and no third administrator could decide it.
+
+    Root may then decide it. That gives root nothing new, because root can assume any name.
+    """
+    name = str(request.arguments.get("account", "")).removeprefix(CONSOLE_PREFIX)
+    return request.command == "admin remove" and all(
+        key.removeprefix(CONSOLE_PREFIX) == name or is_related_approver(connection, request, key)
+        for key in list_national_administrators(connection)
+    )
+
+
+def require_other_administrator(connection: sa.Connection, name: str) -> None:
+    """Raise ``admin.last`` if roles are in use, and only the given person can grant them."""
+    roles = list_account_roles(connection)
+    # A container knows none of the accounts of its host.
+    keys = list_national_administrators(connection) or [
+        key
+        for key in roles
+        if AdminRole.ADMINISTRATOR in roles[key] and not _is_provincial(connection, key)
+    ]
+    if list_console_roles(roles, name) and {*keys} <= {name, f"{CONSOLE_PREFIX}{name}"}:
+        raise AxisError("admin.last", account=name)
+
+
+def list_national_administrators(connection: sa.Connection) -> list[str]:
     """Return the accounts with which somebody can grant roles, on the server or in the console."""
     roles = list_account_roles(connection)
     in_console = [
@@ -79,7 +104,7 @@ def require_remaining_administrator(connection: sa.Connection, name: str) -> Ite
     from axis.store.directory_changes import lock_directory  # slow to import for a role check
 
     lock_directory(connection)  # two administrators must not remove each other at the same time
-    had_any = bool(_list_national_administrators(connection))
+    had_any = bool(list_national_administrators(connection))
     yield
-    if had_any and not _list_national_administrators(connection):
+    if had_any and not list_national_administrators(connection):
         raise AxisError("admin.last", account=name)

@@ -150,3 +150,11 @@ def test_a_provider_that_is_another_or_away_is_told_of(way: Way) -> None:
     console = structs.replace(settings.console, openid_issuer="")
     way.world.installation.settings = structs.replace(settings, console=console)
     assert way.begin().status_code == 404
+
+
+def test_the_provider_cannot_bring_back_a_departed_person(way: Way) -> None:
+    way.provider.name = "khanh"
+    way.world.command("console", "account", "add", "khanh", "--role", "auditor", "--openid")
+    assert way.go().status_code == 303
+    way.world.command("admin", "remove", "khanh", "--yes")
+    assert _code(way.go()) == "signin.openid-stranger"

@@ -108,8 +108,8 @@ def test_roles_are_given_and_removed(with_roles: CommandLine) -> None:
     with_roles.done("nam", "admin", "role", "lan", "registrar")
     with_roles.done("lan", "system", "add", "h49")
     with_roles.done("nam", "admin", "remove", "lan", "--yes", "--why", "chuyển công tác")
-    assert with_roles.refusal("lan", "system", "add", "h50").code == "admin.not-permitted"
-    people = {row["account"]: row["roles"] for row in with_roles.done("lan", "admin", "list")}
+    assert with_roles.refusal("lan", "system", "add", "h50").code == "admin.departed"
+    people = {row["account"]: row["roles"] for row in with_roles.done("nam", "admin", "list")}
     assert people == {
         "hoa": "administrator, keeper, operator, reader, registrar",
         "nam": "administrator, registrar",

@@ -91,6 +91,22 @@ def test_the_files_that_root_creates_belong_to_the_service(home, run_as_root, tm
     assert (refused.returncode, "/srv/axis" in refused.stderr) == (1, True)
 
 
+@pytest.mark.slow
+def test_a_departed_person_cannot_use_the_files_of_the_service(home, run_as_root):
+    for words in ("db upgrade", "admin add root --all", "admin add daemon --all"):
+        assert run_as_root(*words.split()).returncode == 0
+
+    def create_authority(folder):
+        words = [sys.executable, "-m", "cli", "cert", "init-ca", folder]
+        variables = {"AXIS_HOME": str(home), "SUDO_UID": str(CALLER.pw_uid)}
+        subprocess.run(words, user=SERVICE.pw_uid, cwd=home, env=variables, check=False)
+        return (home / folder).exists()
+
+    assert create_authority("before")
+    assert run_as_root("admin", "remove", "daemon", "--yes").returncode == 0
+    assert not create_authority("after")
+
+
 @pytest.mark.skipif(not shutil.which("sudo"), reason="sudo is not installed")
 @pytest.mark.parametrize(("variables", "caller"), [({}, "0"), ({"SUDO_UID": "1"}, "1")])
 def test_the_wrapper_keeps_the_caller_of_an_outer_sudo(variables, caller):

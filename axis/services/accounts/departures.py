@@ -1,0 +1,170 @@
+"""End all access of a person who leaves, and refuse that person's commands afterwards."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import TYPE_CHECKING, Final
+from urllib.parse import quote
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.bilingual import BilingualText
+from axis.errors import AxisError
+from axis.services.accounts.admin_actions import APPROVAL_LIFETIME, describe_role_change
+from axis.services.accounts.approvers import require_other_administrator
+from axis.services.accounts.os_groups import ADMIN_GROUP, is_machine_account, list_os_groups
+from axis.settings import Settings
+from axis.store import administrators, console
+from axis.store.engine import open_read_only_engine, transaction
+from axis.store.review import get_acting_scope, review_change
+from axis.trust.roles import CONSOLE_PREFIX, AdminRole, list_console_roles
+
+if TYPE_CHECKING:
+    from axis.trust.effects import RightChange
+
+#: A folder in the home with an empty file for each departure, for use while the database is down.
+DEPARTED_FOLDER: Final = "departed"
+_GRANTS: Final = ("admin add", "admin role", "console account add", "console account reset")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Departure:
+    """The access that a person loses by leaving."""
+
+    name: str
+    roles: Sequence[AdminRole]
+    console_account: console.AccountRecord | None
+    ends_commands: bool  #: the operating system account of this name is refused from now on
+    requests: Sequence[UUID]  #: the open requests that the person made, approved or would gain from
+
+
+def end_access(
+    engine: sa.Engine,
+    settings: Settings,
+    account: str,
+    *,
+    by: str,
+    now: datetime,
+    dry_run: bool = False,
+) -> Departure:
+    """End a person's roles, commands, console account, sessions and open requests at once.
+
+    The operation is idempotent, and keeps all records of the person's actions.
+
+    Raises:
+        AxisError: ``admin.unknown``: nobody has had access under this name.
+        AxisError: ``admin.last``: nobody could grant roles afterwards.
+    """
+    from axis.store.directory_changes import lock_directory  # slow to import for every command
+
+    with transaction(engine) as connection:
+        lock_directory(connection)  # two administrators must not remove each other at the same time
+        departure = _plan_departure(connection, settings, account, by, now)
+        name = departure.name
+        if dry_run or not (rights := list(_describe_departure(departure))):
+            return departure
+        review_change(connection, *rights)
+        for key in (name, f"{CONSOLE_PREFIX}{name}"):
+            administrators.save_account_roles(connection, key, (), by=by, now=now)
+        without = {"password": None, "totp": None}
+        console.update_account(connection, name, removed_at=now, removed_by=by, **without)
+        console.delete_account_sessions(connection, name)
+        for request_id in departure.requests:
+            administrators.mark_approval_used(connection, request_id, now=now)
+        if departure.ends_commands:
+            administrators.save_departure(connection, name, by=by, now=now)
+    _check_departure(engine, settings, name)  # after a crash, the person's next command does this
+    return departure
+
+
+def _plan_departure(
+    connection: sa.Connection, settings: Settings, account: str, by: str, now: datetime
+) -> Departure:
+    name = account.removeprefix(CONSOLE_PREFIX)
+    roles = administrators.list_account_roles(connection)
+    record = console.find_account(connection, name)
+    has_departed = administrators.has_departed(connection, name)
+    has_held_roles = administrators.has_held_roles(connection, (name, f"{CONSOLE_PREFIX}{name}"))
+    is_listed = name in settings.audit.people or ADMIN_GROUP in list_os_groups(name)
+    if not (record or has_departed or has_held_roles or is_listed):
+        raise AxisError("admin.unknown", account=name)
+    if not roles and name == by:
+        raise AxisError("admin.last", account=name)
+    require_other_administrator(connection, name)
+    # A province chooses the names of its accounts, and must not lock out a namesake on the server.
+    is_on_server = name in roles or (name == account and get_acting_scope() is None)
+    since = now - APPROVAL_LIFETIME
+    administrators.list_pending_approvals(connection, since=since, lock=True)  # awaits decisions
+    unused = administrators.list_unused_approvals(connection, since=since)
+    return Departure(
+        name=name,
+        roles=sorted(list_console_roles(roles, name)),
+        console_account=record if record and record.removed_at is None else None,
+        ends_commands=is_on_server and not has_departed and not is_machine_account(name),
+        requests=[request.id for request in unused if _depends_on_person(request, name)],
+    )
+
+
+def _depends_on_person(request: administrators.ApprovalRequest, name: str) -> bool:
+    if request.approved is False or request.carried_out_at is not None:
+        return False
+    target = str(request.arguments.get("account") or request.arguments.get("name"))
+    if (
+        request.command in (*_GRANTS, "admin remove")
+        and target.removeprefix(CONSOLE_PREFIX) == name
+    ):
+        return request.command in _GRANTS  # the removal itself uses up its approval
+    return name in (request.who, request.answered_by)
+
+
+def _describe_departure(departure: Departure) -> Iterator[RightChange]:
+    """Yield the effect. It omits the requests, or the person could make its approval lapse."""
+    from axis.trust.effects import RightChange  # slow to import for every command
+
+    name, record = departure.name, departure.console_account
+    office_ids = (record.office_id,) if record and record.office_id else ()
+    is_national = not office_ids or departure.ends_commands or is_machine_account(name)
+    for right in describe_role_change(name, set(departure.roles), set()):
+        yield replace(right, office_ids=office_ids, is_national=is_national)
+    if record or departure.ends_commands or (departure.requests and not departure.roles):
+        yield RightChange(
+            commands=("admin remove", "console account remove") if record else ("admin remove",),
+            text=BilingualText(
+                vi=f"{name} bị chấm dứt mọi quyền truy cập.", en=f"{name} loses all access."
+            ),
+            key=f"{name} {record and record.created_at.timestamp()}",
+            office_ids=office_ids,
+            is_national=is_national,
+        )
+
+
+def refuse_departed_account(settings: Settings, name: str) -> None:
+    """Raise ``admin.departed`` if the access of an operating system account has ended."""
+    engine = open_read_only_engine(settings.database_url, answer_s=2)
+    try:
+        if _check_departure(engine, settings, name):
+            raise AxisError("admin.departed", account=name)
+    finally:
+        engine.dispose()
+
+
+def _check_departure(engine: sa.Engine, settings: Settings, name: str) -> bool:
+    """Return whether a person has left, and keep the answer for an outage of the database."""
+    marker = settings.path(DEPARTED_FOLDER) / quote(name, safe="")
+    try:
+        with engine.connect() as connection:
+            has_departed = administrators.has_departed(connection, name)
+    except (AxisError, sa.exc.SQLAlchemyError):  # everyone else must be able to repair the axis
+        return os.access(marker, os.F_OK)
+    with suppress(OSError):
+        if has_departed:
+            marker.parent.mkdir(exist_ok=True)
+            marker.touch()
+        else:
+            marker.unlink()
+    return has_departed

@@ -1,0 +1,181 @@
+"""One command ends a person's access, and leaves the others able to act."""
+
+import grp
+import os
+import pwd
+import shlex
+import subprocess
+from uuid import uuid4
+
+import pytest
+
+from axis.operations.doctor.runner import run_checks
+from axis.services.installation.key_files import write_key_file
+from axis.settings import DatabaseSettings, Settings
+from axis.store import administrators
+from tests.support.installation_template import read_rows
+from tests.support.project import commands
+
+REMOVE = ("admin", "remove", "nam", "--yes")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def all_commands():
+    """Import the commands before a test replaces the function that names the caller."""
+    return {words for words, _ in commands()}
+
+
+@pytest.fixture
+def run(with_roles, monkeypatch):
+    people = ("hoa", "nam", "lan")
+    monkeypatch.setattr("axis.services.accounts.approvers.has_os_account", people.__contains__)
+    write_key_file(with_roles.home / Settings().access.key, os.urandom(32))
+    return with_roles
+
+
+def require_approval(run):
+    run.env["AXIS_PEOPLE_TWO_PERSONS"] = '["admin", "system"]'
+
+
+def request(run, who, *words):
+    return run.refusal(who, *words).facts["request"]
+
+
+def list_warnings(run):
+    settings = Settings(
+        home=str(run.home), database=DatabaseSettings(url=run.env["AXIS_DATABASE_URL"])
+    )
+    return [error.code for error in run_checks(settings, ["administrators"])[0].troubles]
+
+
+@pytest.mark.slow_after(1)
+def test_every_command_through_sudo_is_refused(run, all_commands, monkeypatch):
+    run.done("hoa", *REMOVE)
+    run.env["SUDO_UID"] = "4321"
+    monkeypatch.setattr("cli.os", type("Sudo", (), vars(os) | {"getuid": lambda: 999}))
+    for words in all_commands - {"admin approve"}:
+        assert run.refusal("nam", *words.split(), "--help").code == "admin.departed", words
+    assert run("lan", "envelope", "new", "--help").exit_code == 0
+
+
+def test_neither_the_list_of_auditors_nor_an_outage_lets_the_person_in(run):
+    run.env["AXIS_AUDIT_PEOPLE"] = '["mai"]'
+    run.done("mai", "audit", "signins", "--why", "test")
+    (result,) = run.done("hoa", "admin", "remove", "mai", "--yes")
+    assert [step["kind"] for step in result["remaining"]] == ["auditor"]
+    assert run.refusal("mai", "audit", "signins", "--why", "test").code == "admin.departed"
+    run.env["AXIS_DATABASE_URL"] = f"sqlite:///{run.home}/missing/axis.db"
+    assert run.refusal("mai", "doctor", "--only", "settings").code == "admin.departed"
+    assert run("hoa", "doctor", "--only", "settings", "--json").stdout
+
+
+def test_a_preview_or_a_failure_changes_nothing_and_a_repetition_succeeds(run, monkeypatch):
+    run.done("hoa", "console", "account", "add", "nam", "--role", "operator", "--openid")
+    before = read_rows(run.engine)
+    (preview,) = run.done("hoa", "admin", "remove", "nam", "--dry-run")
+    assert read_rows(run.engine) == before
+    with monkeypatch.context() as patch:
+        patch.delattr(administrators, "save_departure")  # the last write
+        assert run("hoa", *REMOVE).exit_code
+    assert run.refusal("hoa", "admin", "remove", "Nam", "--yes").code == "admin.unknown"
+    assert run.done("nam", *REMOVE) == [preview | {"dry_run": False}]
+    assert preview["revoked_roles"] == ["administrator", "operator", "registrar"]
+    assert run.done("hoa", *REMOVE)[0]["revoked_roles"] == []
+    assert run.done("hoa", "admin", "acts", "--by", "nam")
+    assert run.refusal("hoa", "admin", "remove", "console:hoa", "--yes").code == "admin.last"
+
+
+def test_root_and_the_service_keep_their_commands(run):
+    for name in ("root", "axis"):
+        run.done("hoa", "admin", "add", name, "--all")
+        assert run.done(name, "admin", "remove", name, "--yes")[0]["remaining"] == []
+        assert name not in [row["account"] for row in run.done(name, "admin", "list")]
+
+
+def test_without_roles_a_person_can_be_removed_but_only_by_another(command_line):
+    run = command_line
+    run.done("hoa", "console", "account", "add", "nam", "--role", "auditor", "--openid")
+    assert run.refusal("nam", *REMOVE).code == "admin.last"
+    run.done("hoa", *REMOVE)
+    assert run.refusal("nam", "admin", "add", "nam", "--all").code == "admin.departed"
+    run.env["AXIS_PEOPLE_TWO_PERSONS"] = '["system"]'
+    key = request(run, "hoa", "system", "add", "a")
+    assert run.refusal("nam", "admin", "approve", key).code == "admin.departed"
+    assert list_warnings(run) == []
+
+
+def test_requests_and_approvals_stay_closed_after_a_return(run):
+    require_approval(run)
+    run.done("hoa", "admin", "approve", own := request(run, "nam", "system", "add", "a"))
+    run.done("nam", "admin", "approve", approved := request(run, "hoa", "system", "add", "b"))
+    grant = request(run, "hoa", "admin", "add", "nam", "--all")
+    unrelated = request(run, "hoa", "system", "add", "c")
+    run.done("nam", "admin", "approve", request(run, "hoa", *REMOVE))
+    late = request(run, "nam", "system", "add", "d")
+    assert {*run.done("hoa", *REMOVE)[0]["closed_requests"]} == {own, approved, grant, late}
+    assert [row["id"] for row in run.done("hoa", "admin", "requests")] == [unrelated]
+    assert run.refusal("nam", "admin", "approve", unrelated).code == "admin.departed"
+    words = ("admin", "add", "nam", "--role", "registrar")
+    run.done("nam", "admin", "approve", request(run, "hoa", *words))
+    assert run.done("hoa", *words)[0]["roles"] == ["registrar"]
+    assert request(run, "nam", "system", "add", "a") != own
+    assert request(run, "hoa", "system", "add", "b") != approved
+
+
+def test_one_of_two_administrators_is_replaced_with_the_help_of_root(run):
+    require_approval(run)
+    assert list_warnings(run) == []
+    key = request(run, "hoa", *REMOVE)
+    assert run.refusal("hoa", "admin", "approve", key).code == "admin.own-request"
+    assert run.refusal("lan", "admin", "approve", key).code == "admin.not-permitted"
+    other = request(run, "hoa", "admin", "remove", "lan", "--yes")  # Nam could decide this one
+    assert run.refusal("root", "admin", "approve", other).code == "admin.not-permitted"
+    run.done("root", "admin", "approve", key)
+    run.done("hoa", *REMOVE)
+    assert list_warnings(run) == ["doctor.few-administrators"]
+    run.done("lan", "admin", "approve", request(run, "hoa", "admin", "add", "lan", "--all"))
+    run.done("hoa", "admin", "add", "lan", "--all")
+    assert list_warnings(run) == []
+
+
+@pytest.mark.parametrize(("issuer", "warnings"), [("hoa", 1), ("nam", 0)])
+def test_the_doctor_counts_only_an_independent_console_account(run, issuer, warnings):
+    for name in ("hoa", "mai"):
+        run.done(issuer, "console", "account", "add", name, "--role", "registrar", "--openid")
+    run.done("hoa", "admin", "add", "console:mai", "--all")
+    run.done("hoa", *REMOVE)
+    assert len(list_warnings(run)) == warnings
+
+
+def test_the_listed_commands_end_the_credentials_that_the_person_issued(run):
+    run.env["AXIS_ALERTS_MAIL_TO"] = '["nam@example.vn"]'
+    run.done("hoa", "admin", "add", "nam", "--all")
+    run.done("hoa", "system", "add", "a")
+    for who in ("hoa", "nam"):
+        run.done(who, "system", "token", "new", "a", "--scope", "send", "--by", who)
+    run.done("nam", "system", "secret", "new", "a", "--by", "Phòng CNTT")
+    run.done("nam", "console", "account", "add", "Nam", "--role", "auditor")
+    recipients, *steps = run.done("hoa", *REMOVE)[0]["remaining"]
+    assert [s["kind"] for s in steps] == ["credential", "credential", "console-account", "namesake"]
+    for step in steps:
+        run.done("hoa", *shlex.split(step["command"])[1:], "--yes")
+    assert run.done("hoa", *REMOVE)[0]["remaining"] == [recipients]
+
+
+@pytest.mark.deploy
+def test_the_listed_commands_disable_a_real_account(run):
+    name = f"axis-test-{uuid4().hex[:8]}"
+    subprocess.run(["useradd", "-MN", "-Gsudo", "-s/bin/sh", name], check=True)
+    process = subprocess.Popen(["sleep", "600"], user=pwd.getpwnam(name).pw_uid)
+    try:
+        run.done("hoa", "admin", "add", name, "--all")
+        words = ("hoa", "admin", "remove", name, "--yes")
+        *steps, processes = run.done(*words)[0]["remaining"]
+        for step in steps:
+            subprocess.run(shlex.split(step["command"]), check=True)
+        assert name not in grp.getgrnam("sudo").gr_mem
+        assert run.done(*words)[0]["remaining"] == [processes]
+    finally:
+        process.kill()
+        process.wait()
+        subprocess.run(["userdel", name], check=True)
