@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import gc
 import io
+import logging
 import os
 import sys
 from collections.abc import Mapping, Sequence
@@ -14,6 +15,7 @@ import click
 
 from adapters import processes as adapter_processes
 from axis import __version__
+from axis.addresses import redact_passwords
 from axis.commands.support.files import convert_file_error, print_service_account_hint
 from axis.commands.support.language import (
     activate_language,
@@ -489,6 +491,13 @@ axis = LazyCommandGroup(
 axis = click.version_option(__version__, prog_name="axis")(axis)
 
 
+class _RedactingFormatter(logging.Formatter):
+    """Hides passwords in the warnings of commands that do not configure a log."""
+
+    def format(self, record: logging.LogRecord) -> str:
+        return redact_passwords(super().format(record))
+
+
 def main() -> None:
     """Run the command-line interface and exit.
 
@@ -501,6 +510,8 @@ def main() -> None:
         # Windows gives files and pipes a code page without Vietnamese letters.
         if isinstance(stream, io.TextIOWrapper) and stream.encoding.lower() != "utf-8":
             stream.reconfigure(encoding="utf-8", errors=stream.errors)
+    if logging.lastResort:
+        logging.lastResort.setFormatter(_RedactingFormatter())
     lang = detect_requested_language(move_global_options_first(sys.argv[1:]))
     with activate_language(lang):
         code = _run(lang)
@@ -512,6 +523,7 @@ def _run(lang: str) -> int:
         # click returns the code of ``context.exit`` here, else the command's result, which is None.
         code = axis.main(prog_name="axis", standalone_mode=False)
     except click.ClickException as error:
+        vars(error)["message"] = redact_passwords(error.message)
         error.show()
         if isinstance(getattr(getattr(error, "param", None), "type", None), click.Path):
             print_service_account_hint()
@@ -544,9 +556,9 @@ def _run(lang: str) -> int:
 
 def _show_bug(lang: str) -> int:
     """Print the traceback of an unexpected error and return the internal-error exit code."""
-    from traceback import print_exc
+    from traceback import format_exc
 
-    print_exc()
+    click.echo(redact_passwords(format_exc()), err=True, nl=False)
     bug = AxisError().refusal
     language: Lang = "vi" if lang == "vi" else "en"
     click.echo(f"{bug.code}: {bug.text(language)} → {bug.hint(language)}", err=True)

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any, Final, Literal
 
 from axis import VIETNAM_TIMEZONE
+from axis.addresses import redact_passwords, redact_values
 from axis.manual import resolve_manual_references
 from axis.plurals import inflect_counts
 
@@ -150,6 +151,7 @@ class AxisError(Exception):
     ) -> None:
         self.code = code or self.code
         entry = load_error_catalogue()[self.code]
+        facts = redact_values(facts)
         if entry.rule is not None:
             facts.setdefault("rule", entry.rule)
         super().__init__(self.code, place, facts)
@@ -316,7 +318,8 @@ def describe_io_error(error: BaseException) -> str:
             cause = cause.exceptions[0]
         else:
             cause = cause.__cause__ or cause.__context__ or cause
-    return (getattr(error, "strerror", None) or str(error) or type(error).__name__)[:300]
+    reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
+    return redact_passwords(reason)[:300]
 
 
 def _find_network_reason(error: BaseException) -> str | None:

@@ -412,6 +412,8 @@ class Settings(SettingsSection, frozen=True):
             return f"{prefix}{self.path(url.removeprefix(prefix))}"
         if not _DATABASE_URL_PATTERN.match(url):
             raise AxisError("settings.database-url")
+        if re.match(r"[^/]*//[^:/]*:[^@]*@[^=]*@", url):  # the rest would be quoted as the host
+            raise AxisError("settings.database-password")
         return url.replace("postgresql://", "postgresql+psycopg://", 1)
 
 

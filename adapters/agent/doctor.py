@@ -27,6 +27,7 @@ from adapters.agent.settings import load_agent_settings
 from adapters.agent.spool import OPEN_JOB_STATES, SendJob, SpooledDelivery
 from adapters.agent.trust_refresh import refresh_own_trust
 from adapters.client.errors import get_message_and_hint
+from axis.addresses import redact_address
 from axis.background import BackgroundCall
 from axis.errors import AxisError, Lang
 from axis.trust.certificates import get_common_name
@@ -110,7 +111,7 @@ def _say(lang: Lang, vi: str, en: str) -> str:
 
 
 def _check_settings(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
-    text = f"{agent.settings.office} → {agent.settings.url}"
+    text = f"{agent.settings.office} → {redact_address(agent.settings.url)}"
     return AgentCheckResult(check="settings", outcome="ok", text=text)
 
 

@@ -18,6 +18,7 @@ from typing import Final
 
 from adapters.agent import get_agent_version
 from adapters.agent.folders import AgentFolders
+from axis.addresses import redact_passwords
 from axis.durable import create_folder
 from axis.errors import AxisError
 
@@ -130,5 +131,5 @@ def _format_record(record: logging.LogRecord) -> str:
         ]
         private += [f"{each}." for each in (error, error.__cause__) if each is not None]
     if private:
-        event["private"] = " ".join(private)[:_MAX_PRIVATE_CHARS]
+        event["private"] = " ".join(map(redact_passwords, private))[:_MAX_PRIVATE_CHARS]
     return json.dumps(event, ensure_ascii=False, default=str)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.addresses import redact_values
 from axis.commands.support.output import (
     add_output_format_options,
     format_table_cell,
@@ -129,7 +130,7 @@ def list_(session: CommandSession, as_json: bool) -> None:
 
     columns = ("system_id", "url", "token_file", "ca_file", "protocol")
     rows = [
-        {name: getattr(peer, name) for name in (*columns, "added_at")}
+        {name: redact_values(getattr(peer, name), name) for name in (*columns, "added_at")}
         for peer in list_peers(session.engine)
     ]
     print_rows(rows, as_json=as_json, columns=columns)

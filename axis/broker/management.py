@@ -11,6 +11,7 @@ from urllib.parse import quote, unquote, urlsplit, urlunsplit
 
 import httpx
 
+from axis.addresses import get_server_name
 from axis.broker.connection import split_node_urls
 from axis.broker.errors import BusUnavailableError
 from axis.trust.tls import get_system_context
@@ -31,10 +32,7 @@ def build_management_url(amqp_url: str) -> str:
 
 def redact_url(url: str) -> str:
     """Remove the user name, password and path from a URL."""
-    parts = urlsplit(url)
-    host = f"[{parts.hostname}]" if ":" in (parts.hostname or "") else parts.hostname
-    port = f":{parts.port}" if parts.port else ""
-    return f"{parts.scheme}://{host}{port}"
+    return f"{url.partition(':')[0]}://{get_server_name(url)}"
 
 
 def get_tls_verify_option(scheme: str) -> ssl.SSLContext | bool:

@@ -7,6 +7,8 @@ import re
 import unicodedata
 from typing import Final
 
+from axis.addresses import get_server_name
+
 #: The Unicode categories of control, format, surrogate and private-use characters.
 _INVISIBLE_CATEGORIES: Final = frozenset({"Cc", "Cf", "Cs", "Co"})
 _EMOJI_JOINER: Final = re.compile("(?<=[^\0-\u25ff])\u200d[\u2190-\u2bff\U0001f000-\U0001faff]")
@@ -38,9 +40,8 @@ def to_single_line(text: str) -> str:
 
 def redact_url_to_host(url: str) -> str:
     """Reduce a URL to ``https://host/…``, removing the parts that may be secret."""
-    scheme, _, rest = url.partition("://")
-    host = re.split(r"[/?#\\]", rest, maxsplit=1)[0].rpartition("@")[2]
-    return f"{scheme}://{host}/…" if host else "…"
+    scheme, host = re.match(r"[\w+.-]+://", url), get_server_name(url)
+    return f"{scheme[0]}{host}/…" if scheme and host else "…"
 
 
 def escape_nonprintable(encoded: str) -> str:

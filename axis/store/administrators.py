@@ -10,6 +10,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.addresses import redact_values
 from axis.store.records import select_record, upsert_record
 from axis.store.tables.administrators import ADMIN_ACT, ADMIN_REQUEST, ADMINISTRATOR
 from axis.trust.roles import AdminRole
@@ -124,6 +125,7 @@ def select_admin_actions(
     until: datetime | None = None,
     why: Collection[str] | None = None,
     limit: int | None = 100,
+    as_stored: bool = False,
 ) -> Sequence[AdminAction]:
     """Return the commands that administrators have run, newest first."""
     c = ADMIN_ACT.c
@@ -140,10 +142,7 @@ def select_admin_actions(
         query = query.where(c.at < until)
     if since is not None:
         query = query.where(c.at >= since)
-    return [
-        AdminAction(**row._asdict() | {"role": AdminRole(row.role)})
-        for row in connection.execute(query)
-    ]
+    return [_row_to_action(row, as_stored=as_stored) for row in connection.execute(query)]
 
 
 def select_actions_by_id(
@@ -151,7 +150,7 @@ def select_actions_by_id(
 ) -> dict[UUID, AdminAction]:
     """Return some recorded actions by their ids."""
     rows = connection.execute(_ACTIONS.where(ADMIN_ACT.c.id.in_(ids))) if ids else ()
-    return {r.id: AdminAction(**r._asdict() | {"role": AdminRole(r.role)}) for r in rows}
+    return {r.id: _row_to_action(r) for r in rows}
 
 
 def save_action_failure(connection: sa.Connection, ids: Collection[UUID], code: str) -> None:
@@ -261,6 +260,12 @@ def delete_request_inputs(connection: sa.Connection, *, before: datetime) -> Non
     c = ADMIN_REQUEST.c
     expired = sa.update(ADMIN_REQUEST).where(c.at < before, c.form.is_not(None))
     connection.execute(expired.values(form=sa.null()))
+
+
+def _row_to_action(row: sa.Row[Any], *, as_stored: bool = False) -> AdminAction:
+    """Hide the passwords that earlier releases recorded. The ledger covers the stored values."""
+    values = row._asdict() if as_stored else redact_values(row._asdict())
+    return AdminAction(**values | {"role": AdminRole(row.role)})
 
 
 def _row_to_request(row: sa.Row[Any]) -> ApprovalRequest:

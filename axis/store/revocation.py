@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
+from axis.addresses import redact_address
 from axis.store.bulk import build_upsert
 from axis.store.tables.trust import CERTIFICATE, OCSP_RESPONSE, REVOCATION_LIST, REVOCATION_VERSION
 from axis.trust.ocsp import VerifiedOcspResponse
@@ -40,7 +41,7 @@ def list_crl_versions(connection: sa.Connection) -> dict[str, int]:
 def find_crl(connection: sa.Connection, url: str) -> bytes | None:
     """Return the stored DER-encoded CRL for a URL."""
     der: bytes | None = connection.scalar(
-        sa.select(REVOCATION_LIST.c.der).where(REVOCATION_LIST.c.url == url)
+        sa.select(REVOCATION_LIST.c.der).where(REVOCATION_LIST.c.url == redact_address(url))
     )
     return der
 
@@ -52,12 +53,13 @@ def save_crl(connection: sa.Connection, url: str, der: bytes, *, next_update: da
         "next_update": next_update,
         "version": _increment_version(connection, "crls"),
     }
-    new = build_upsert(connection, REVOCATION_LIST).values(url=url, **values)
+    new = build_upsert(connection, REVOCATION_LIST).values(url=redact_address(url), **values)
     connection.execute(new.on_conflict_do_update(index_elements=["url"], set_=values))
 
 
 def delete_expired_crls(connection: sa.Connection, keep: Collection[str], *, now: datetime) -> None:
     """Delete the expired CRLs, except those from the URLs in ``keep``."""
+    keep = [redact_address(url) for url in keep]
     expired = sa.and_(REVOCATION_LIST.c.next_update < now, REVOCATION_LIST.c.url.not_in(keep))
     if connection.scalar(sa.select(sa.exists().where(expired))):
         _increment_version(connection, "crls")

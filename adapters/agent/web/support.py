@@ -11,7 +11,6 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
-from urllib.parse import urlsplit
 
 import msgspec
 from starlette.responses import Response
@@ -25,6 +24,7 @@ from adapters.agent.log_file import iter_public_lines
 from adapters.agent.pending_enrollment import ChosenTokenKey, list_usable_certificates
 from adapters.agent.settings import AgentSettings, get_proxy_address
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
+from axis.addresses import get_server_name
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 from axis.trust.certificates import get_common_name
@@ -125,7 +125,7 @@ def _select_settings(settings: AgentSettings) -> dict[str, object]:
     token, values = settings.pkcs11, msgspec.structs.asdict(settings)
     return {name: value for name, value in values.items() if isinstance(value, int | float)} | {
         **{name: values[name] for name in ("office", "lang", "weak")},
-        "axis": urlsplit(settings.url).netloc.rpartition("@")[2],
+        "axis": get_server_name(settings.url),
         "proxy": get_proxy_address(settings.proxy),
         "pkcs11": token and {"module": Path(token.module).name, "pin_file": bool(token.pin_file)},
         "vxp": settings.vxp.listen,

@@ -123,6 +123,7 @@ def plan_action(request: ConsoleRequest, form: AdminForm, given: FormInput) -> P
     Raises:
         AxisError: the input is invalid, or the effect is outside the account's province.
     """
+    build_command(request, form.command, given.as_arguments(), given.why)  # refuses passwords
     plan = form.prepare(request, given)
     effect = plan.effect
     if effect is None and (request.scope is not None or is_reviewed(form.command)):

@@ -28,6 +28,7 @@ from adapters.peer.check.run import start_check
 from adapters.peer.process import refuse_held_item
 from adapters.web.rendering import format_date
 from adapters.web.uploads import UploadedFile
+from axis.addresses import redact_address
 from axis.bilingual import BilingualText
 from axis.services.installation.records import name_secret_file, replace_secret_file
 from axis.services.peers.check_offices import choose_check_offices
@@ -56,7 +57,8 @@ def _prefill(request: ConsoleRequest) -> dict[str, str]:
     peer = next((peer for peer in links if wanted in ("", peer.system_id)), None)
     if peer is None:
         return {"system_id": "vdxp", "until": f"{request.now.year + 2}-12-31"}
-    return {"system_id": peer.system_id, "url": peer.url, "vxp_system_id": peer.vxp_system_id or ""}
+    url = redact_address(peer.url)
+    return {"system_id": peer.system_id, "url": url, "vxp_system_id": peer.vxp_system_id or ""}
 
 
 def _finish(request: ConsoleRequest, given: FormInput, vi: str, en: str) -> ActionResult:
@@ -127,8 +129,9 @@ def _prepare_sync(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         vi, en = "Việc đồng bộ sẽ bắt đầu sau vài giây.", "The synchronisation starts in a moment."
         return _finish(request, given, vi, en)
 
+    url = redact_address(peer.url)
     summary = request.say(
-        f"Danh mục cơ quan sẽ được tải từ {peer.url}.", f"The offices will be read from {peer.url}."
+        f"Danh mục cơ quan sẽ được tải từ {url}.", f"The offices will be read from {url}."
     )
     return ActionPlan(apply=apply, summary=summary)
 
@@ -138,7 +141,7 @@ def _prepare_check(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     peer = require_vxp_link(engine, given["system_id"])
     offices = choose_check_offices(engine, peer, given.split("codes"), request.now)
     name = make_office_lookup_by_code(offices.directory, request.now)
-    count = MAX_PROBES + len(offices.codes)
+    count, url = MAX_PROBES + len(offices.codes), redact_address(peer.url)
 
     def apply() -> ActionResult:
         start_check(engine, request.installation.settings, peer, offices)
@@ -148,8 +151,8 @@ def _prepare_check(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Tối đa {count} gói tin thử sẽ được gửi qua {peer.url}, trong đó có gói tin cố ý sai.",
-            f"Up to {count} test packages will be sent through {peer.url}. Some are invalid.",
+            f"Tối đa {count} gói tin thử sẽ được gửi qua {url}, trong đó có gói tin cố ý sai.",
+            f"Up to {count} test packages will be sent through {url}. Some are invalid.",
         ),
         facts=[(say("Cơ quan tham gia", "Participant"), name(own[0])) for own in offices.codes],
     )

@@ -36,6 +36,7 @@ from adapters.web.uploads import (
     decode_carried_file,
     encode_carried_file,
 )
+from axis.addresses import redact_values
 from axis.bilingual import BilingualText
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.formats.problems import TableRefusedError
@@ -141,7 +142,8 @@ def _read_number(request: ConsoleRequest, field: FormField) -> str:
 def _get_entered_text(request: ConsoleRequest, field: FormField) -> str:
     """Return a field's text without validating it. A link cannot fill in a secret."""
     linked = None if field.kind is FieldKind.SECRET else request.query.get(field.name)
-    return ",".join(request.form.get(field.name) or linked or ())
+    text = ",".join(request.form.get(field.name) or linked or ())
+    return text if field.kind is FieldKind.SECRET else str(redact_values(text, field.name))
 
 
 def _find_file(request: ConsoleRequest, field: FormField) -> UploadedFile | None:

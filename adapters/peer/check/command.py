@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.addresses import redact_address
 from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_json_object, print_line, print_message
 from axis.errors import Lang
@@ -79,7 +80,7 @@ def check(
         "the check sends up to {count} small test packages through {url}, between these offices "
         "only: {offices}",
         count=count,
-        url=peer.url,
+        url=redact_address(peer.url),
         offices=", ".join(names),
     )
     if not yes:

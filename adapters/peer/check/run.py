@@ -15,6 +15,7 @@ from adapters.peer.check.observations import Observations
 from adapters.peer.check.texts import ASSUMPTIONS, REASONS
 from adapters.peer.process import create_vxp_client
 from axis import __version__
+from axis.addresses import redact_address
 from axis.errors import AxisError, Lang
 from axis.services.installation.records import load_record, save_record
 from axis.services.installation.resources import open_sealer
@@ -78,7 +79,7 @@ def load_last_check(engine: sa.Engine, peer: PeerRecord) -> dict[str, Any]:
     The result is empty if the link has not been checked at its present address.
     """
     record = load_record(engine, f"peer-check {peer.system_id}")
-    if record.get("url") != peer.url:
+    if record.get("url") != redact_address(peer.url):
         return {}
     at, has_ended = datetime.fromisoformat(record["at"]), "report" in record or "failure" in record
     is_running = not has_ended and datetime.now(UTC) - at < _MAX_DURATION
@@ -86,7 +87,7 @@ def load_last_check(engine: sa.Engine, peer: PeerRecord) -> dict[str, Any]:
 
 
 def _save(engine: sa.Engine, peer: PeerRecord, **result: object) -> None:
-    record = {"url": peer.url, "at": datetime.now(UTC).isoformat(), **result}
+    record = {"url": redact_address(peer.url), "at": datetime.now(UTC).isoformat(), **result}
     save_record(engine, f"peer-check {peer.system_id}", record)
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from axis.addresses import redact_address
 from axis.commands.office.directory import parse_time_option, parse_until_option
 from axis.commands.support.filters import filter_option, resolve_offices
 from axis.commands.support.import_problems import report_import_problems
@@ -367,7 +368,7 @@ def fetch(context: click.Context, session: CommandSession, as_json: bool) -> Non
             failures[url, code] = replace(refusal, code=code)
         rows.append(
             {
-                "url": url,
+                "url": redact_address(url),
                 "outcome": outcome,
                 "next_update": next_update,
                 "subject": subject,

@@ -6,6 +6,7 @@ from uuid import UUID
 
 import click
 
+from axis.addresses import redact_address
 from axis.commands.office.directory import parse_time_option, recorded_by_option
 from axis.commands.support.authorization import SECRET_URL_TYPE
 from axis.commands.support.language import translate
@@ -83,7 +84,7 @@ def show(session: CommandSession, system_id: str, as_json: bool) -> None:
     webhook, pushes, health = get_webhook_status(session.engine, system_id)
     row = {
         "system_id": system_id,
-        "url": webhook.url,
+        "url": redact_address(webhook.url),
         "set_at": webhook.set_at,
         "set_by": webhook.set_by,
         "waiting": pushes.waiting,
@@ -124,9 +125,11 @@ def test(session: CommandSession, system_id: str, as_json: bool) -> None:
     webhook = find_webhook(session.engine, system_id)
     status = asyncio.run(send_test_notification(session.engine, session.settings, webhook))
     if as_json:
-        print_json_object({"system_id": system_id, "url": webhook.url, "status": status})
+        print_json_object(
+            {"system_id": system_id, "url": redact_address(webhook.url), "status": status}
+        )
     else:
-        print_message("{url}: HTTP {status}", url=webhook.url, status=status)
+        print_message("{url}: HTTP {status}", url=redact_address(webhook.url), status=status)
 
 
 @click.command

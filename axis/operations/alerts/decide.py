@@ -27,7 +27,7 @@ from enum import StrEnum
 from fnmatch import fnmatchcase
 from typing import Final
 
-from axis.operations.alerts.targets import get_server_name
+from axis.addresses import get_server_name
 from axis.sections import AlertSettings
 from axis.store.alarms import AlarmRecord, AlertState, SilenceRule
 

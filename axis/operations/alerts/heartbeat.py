@@ -7,9 +7,9 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.addresses import get_server_name
 from axis.errors import AxisError
 from axis.operations.alerts.recipients import list_latest_notifications
-from axis.operations.alerts.targets import get_server_name
 from axis.services.installation.alarms import replace_alarms
 from axis.services.installation.http import RequestFailedError, send_request
 from axis.settings import Settings

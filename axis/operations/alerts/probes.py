@@ -22,10 +22,10 @@ from urllib.parse import urlsplit
 
 import sqlalchemy as sa
 
+from axis.addresses import get_server_name
 from axis.errors import AxisError, describe_io_error
 from axis.operations.alerts.recipients import load_mail_settings
 from axis.operations.alerts.send import AlertSender
-from axis.operations.alerts.targets import get_server_name
 from axis.operations.doctor.values import get_problem_subject
 from axis.proxy import DIRECT, choose_proxy
 from axis.services.installation.alarms import replace_alarms
@@ -103,7 +103,7 @@ def _iter_servers(settings: Settings) -> Iterator[SupportingServer]:
 
     notary, portal, trust = settings.notary, settings.portal, settings.trust
     if settings.alerts.smtp_host:
-        yield SupportingServer("mail", settings.alerts.smtp_host)
+        yield SupportingServer("mail", get_server_name(settings.alerts.smtp_host))
     for url in settings.alerts.webhooks:
         with suppress(AxisError):  # the check of the recipients reports an invalid address
             # A request to the webhook's own path might be taken for an alert.

@@ -16,6 +16,7 @@ from functools import cached_property, partial
 from typing import Final
 from uuid import UUID
 
+from axis.addresses import redact_passwords
 from axis.errors import AxisError, Lang, describe_io_error
 from axis.metrics import increment_counter
 from axis.operations.alerts.compose import (
@@ -68,7 +69,7 @@ def wrap_exception(error: Exception) -> AxisError:
 
 
 def _shorten_reply(text: str) -> str:
-    return " ".join(text.split())[:200]
+    return " ".join(redact_passwords(text).split())[:200]
 
 
 class AlertSender:

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from email.utils import getaddresses
 from typing import Final
 
+from axis.addresses import get_server_name
 from axis.errors import AxisError
 from axis.sections import AlertSettings
 from axis.services.systems.webhooks.transport import validate_webhook_url
@@ -39,12 +40,10 @@ def list_alert_targets(
     mail = list_mail_targets(
         [*settings.mail_to, *(settings.escalate_to if with_escalation else ())]
     )
-    return [*mail, *((WEBHOOK_CHANNEL, url) for url in dict.fromkeys(settings.webhooks))]
-
-
-def get_server_name(url: str) -> str:
-    """Return the host and port of a URL, whose other parts may be secret or malformed."""
-    return re.split(r"[/?#]", url.split("://", 1)[-1])[0].rpartition("@")[2][:200]
+    return [
+        *mail,
+        *((WEBHOOK_CHANNEL, url) for url in dict.fromkeys(settings.webhooks)),
+    ]
 
 
 def is_mail_entry(entry: str) -> bool:

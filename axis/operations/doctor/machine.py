@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import stat
 import time
 from collections.abc import Iterator
@@ -12,6 +11,7 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
+from axis.addresses import redact_passwords
 from axis.broker.errors import BusUnavailableError
 from axis.errors import AxisError
 from axis.formats.forms import resolve_saved_path
@@ -39,7 +39,6 @@ _WEEK: Final = timedelta(days=7)
 _LOOPBACK_PREFIXES: Final = ("127.", "localhost", "::1")
 #: The ``Date`` of an HTTP response has a resolution of one second.
 _HTTP_DATE_RESOLUTION_S: Final = 1.0
-_URL_PASSWORD_PATTERN: Final = re.compile(rb"://[^/\s:]*:[^/\s@]+@")
 _MB: Final = 1_000_000
 #: Twice PostgreSQL's default ``max_wal_size``.
 _MIN_DATABASE_FREE_BYTES: Final = 2000 * _MB
@@ -104,7 +103,8 @@ def list_secret_files(settings: Settings) -> Iterator[tuple[str, Path]]:
     # Settings files contain passwords too, in URLs.
     written = resolve_saved_path(Path(os.environ.get("AXIS_CONFIG") or settings.path("axis.toml")))
     for path in (written, written.with_name(RUNNING_SETTINGS_FILE)):
-        if path.is_file() and _URL_PASSWORD_PATTERN.search(path.read_bytes().replace(b"\0", b"")):
+        text = path.read_text("latin-1").replace("\0", "") if path.is_file() else ""
+        if redact_passwords(text) != text:
             yield "AXIS_CONFIG", path
 
 

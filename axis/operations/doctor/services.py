@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 
+from axis.addresses import get_server_name
 from axis.errors import AxisError
 from axis.operations.alerts.probes import PROBE_CODES
 from axis.operations.alerts.recipients import list_latest_notifications, load_mail_settings
-from axis.operations.alerts.targets import get_server_name, iter_setting_problems
+from axis.operations.alerts.targets import iter_setting_problems
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.store.alarms import AlertMessage, select_alarms
 from axis.store.checkpoints import find_last_timestamp

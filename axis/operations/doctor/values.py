@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import sqlalchemy as sa
 
+from axis.addresses import redact_values
 from axis.errors import AxisError, Fact, load_error_catalogue
 from axis.settings import Settings
 
@@ -64,7 +65,7 @@ class CheckFindings:
 
     def note(self, **facts: Fact) -> None:
         """Record values that the health check measured."""
-        self.facts.update(facts)
+        self.facts.update(redact_values(facts))
 
     def add(self, problem: AxisError) -> None:
         """Record a problem that the health check found."""

@@ -11,6 +11,7 @@ from typing import Final
 import msgspec
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from axis.addresses import has_credentials, redact_address
 from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.setup import machine, settings_file, upgrade
@@ -26,8 +27,8 @@ def parse_revocation_urls(text: str) -> dict[str, list[str]]:
     """Return the ``[trust]`` settings for a list of URLs. Those of CRLs end in ``.crl``."""
     settings: dict[str, list[str]] = {}
     for url in text.replace(",", " ").split():
-        if not re.fullmatch(r"https?://[\w.-]+(:\d{1,5})?(/\S*)?", url):
-            raise AxisError("setup.revocation-url", url=url.rpartition("@")[2][:200])
+        if has_credentials(url) or not re.fullmatch(r"https?://[\w.-]+(:\d{1,5})?(/\S*)?", url):
+            raise AxisError("setup.revocation-url", url=redact_address(url)[:200])
         is_crl = url.lower().partition("?")[0].endswith(".crl")
         settings.setdefault("crl_urls" if is_crl else "ocsp_urls", []).append(url)
     return settings

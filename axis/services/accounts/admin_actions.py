@@ -20,6 +20,7 @@ import msgspec
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
+from axis.addresses import ADDRESS_NAMES, has_credentials, redact_values
 from axis.bilingual import BilingualText
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
@@ -72,6 +73,8 @@ _REDACTED_COMMANDS: Final = frozenset(
         "admin refuse",
     }
 )
+#: The commands that have an error of their own for an invalid address.
+_ADDRESS_ERRORS: Final = {"peer add": "peer.url", "enrollment new": "enrollment.bad-url"}
 _BATCH_SIZE: Final = 500
 _RECORDED: Final[ContextVar[list[UUID]]] = ContextVar("recorded actions")
 
@@ -91,6 +94,15 @@ class AdminCommand:
     is_console: bool = False  #: ``who`` is a console account
     preview: Mapping[str, Any] | None = None  #: by language, what an approver is shown
     form: Mapping[str, Any] | None = None  #: the input with which an approval carries it out
+
+    def __post_init__(self) -> None:
+        """Refuse credentials in an address, which could never be removed from the ledger."""
+        for name, value in {**self.arguments, "why": self.why}.items():
+            if name in ADDRESS_NAMES and has_credentials(str(value)):
+                code = _ADDRESS_ERRORS.get(self.command, "admin.address-password")
+                raise AxisError(code, field=name, url=str(value))
+            if redact_values(value) != value:
+                raise AxisError("admin.address-password", field=name)
 
     @property
     def account(self) -> str:
@@ -521,7 +533,7 @@ def find_tampered_admin_actions(engine: sa.Engine) -> Iterator[tuple[str, UUID]]
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        recorded = select_admin_actions(connection, limit=None)
+        recorded = select_admin_actions(connection, limit=None, as_stored=True)
     for start in range(0, len(recorded), _BATCH_SIZE):
         chunk = recorded[start : start + _BATCH_SIZE]
         with transaction(engine) as connection:

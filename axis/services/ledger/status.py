@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
+from axis.addresses import redact_address
 from axis.services.ledger.cosigning import parse_witness
 from axis.settings import Settings
 from axis.store.checkpoints import (
@@ -78,7 +79,9 @@ def get_ledger_status(
         for witness in map(parse_witness, witnesses):
             seen = find_cosigned_size(connection, year, witness.key.name) or 0
             behind = max(0, (signed.size if signed else 0) - seen)
-            witness_statuses.append(WitnessStatus(witness.key.name, witness.url, seen, behind))
+            witness_statuses.append(
+                WitnessStatus(witness.key.name, redact_address(witness.url), seen, behind)
+            )
         return LedgerStatus(
             log=year,
             waiting=pending,

@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 
 import sqlalchemy as sa
 
+from axis.addresses import has_credentials, redact_address, redact_passwords
 from axis.bilingual import BilingualText
 from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.national.records import CLOSED_HELD_STATES, HeldState
@@ -126,10 +127,12 @@ def add_peer(
 def _require_http_url(url: str) -> None:
     with suppress(ValueError):
         parts = urlsplit(url)
-        is_plain = not (parts.query or parts.fragment) and url.split() == [url]
+        is_plain = not (parts.query or parts.fragment or has_credentials(url)) and url.split() == [
+            url
+        ]
         if parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and is_plain:
             return
-    raise AxisError("peer.url", url=url[:200])
+    raise AxisError("peer.url", url=redact_address(url)[:200])
 
 
 def _describe_link(directory: Directory, peer: PeerRecord, is_weak: bool) -> Iterator[RightChange]:
@@ -224,4 +227,4 @@ def record_link_status(
                 activity = LastSystemActivity(at=at, door=VXP_LINK_DOOR)
                 save_last_requests(connection, {system_id: activity})
         else:
-            save_peer_failure(connection, system_id, reason=failure[:500], at=at)
+            save_peer_failure(connection, system_id, reason=redact_passwords(failure)[:500], at=at)

@@ -14,6 +14,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.addresses import redact_address
 from axis.errors import Refusal
 from axis.services.attachments.cleanup import AttachmentCleanupResult, clean_up_attachments
 from axis.services.certificates import revocation
@@ -66,11 +67,12 @@ class MaintenanceJob:
     def fetch_revocation_lists(self, only: Collection[str] = ()) -> int:
         """Fetch all configured CRLs or some of them, and return how many were stored."""
         now = self.clock()
-        clear_other_alarms(self.engine, _CRL_FAILED_CODE, self.settings.trust.crl_urls, now=now)
+        names = [redact_address(url) for url in self.settings.trust.crl_urls]
+        clear_other_alarms(self.engine, _CRL_FAILED_CODE, names, now=now)
         results = list(revocation.fetch_crls(self._trust, self.settings, now=now, only=only))
-        failed = {result.url: result.refusal for result in results if result.refusal is not None}
-        fetched = [result.url for result in results if result.refusal is None]
-        self._failed_lists = list(failed)
+        failed = {redact_address(each.url): each.refusal for each in results if each.refusal}
+        fetched = [redact_address(result.url) for result in results if result.refusal is None]
+        self._failed_lists = [result.url for result in results if result.refusal]
         self._update_alarms(_CRL_FAILED_CODE, failed, fetched)
         return sum(result.outcome == "taken" for result in results)
 

@@ -16,6 +16,7 @@ from typing import Final, TextIO
 
 import msgspec
 
+from axis.addresses import redact_passwords, redact_values
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.formats.sanitizing import escape_nonprintable, strip_control_chars, to_single_line
 from axis.outages import LOGGED_OUTAGES
@@ -118,12 +119,14 @@ class _BaseLogFormatter(logging.Formatter):
         self.process = process
 
     def get_fields(self, record: logging.LogRecord) -> dict[str, object]:
-        found = {k: v for k, v in vars(record).items() if k not in _STANDARD_RECORD_FIELDS}
+        fields = vars(record).items()
+        found = {k: redact_values(v, k) for k, v in fields if k not in _STANDARD_RECORD_FIELDS}
         if record.exc_info and record.exc_info[1] is not None:
             error = record.exc_info[1]
-            found["error"] = f"{type(error).__name__}: {error}".split("\n", 1)[0][:300]
+            text = redact_passwords(f"{type(error).__name__}: {error}")
+            found["error"] = text.split("\n", 1)[0][:300]
             if not record.name.startswith(_BRIEF_TRACEBACK_LOGGERS):
-                found["trace"] = self.formatException(record.exc_info)
+                found["trace"] = redact_passwords(self.formatException(record.exc_info))
         return found
 
     @staticmethod
@@ -139,10 +142,10 @@ class _JsonLogFormatter(_BaseLogFormatter):
             "level": record.levelname.lower(),
             "process": self.process,
             "logger": record.name,
-            "event": record.getMessage(),
+            "event": redact_passwords(record.getMessage()),
             **self.get_fields(record),
         }
-        return escape_nonprintable(msgspec.json.encode(event, enc_hook=str).decode())
+        return escape_nonprintable(msgspec.json.encode(event, enc_hook=_format_object).decode())
 
 
 class _TextLogFormatter(_BaseLogFormatter):
@@ -152,14 +155,18 @@ class _TextLogFormatter(_BaseLogFormatter):
         fields = " ".join(f"{name}={_format_field_value(value)}" for name, value in facts.items())
         line = (
             f"{self.format_timestamp(record)} {record.levelname.lower()} {self.process}: "
-            f"{record.getMessage()}"
+            f"{redact_passwords(record.getMessage())}"
         )
         line = to_single_line(f"{line} {fields}".rstrip())
         return f"{line}\n{indent(strip_control_chars(str(trace)), '  ')}" if trace else line
 
 
+def _format_object(value: object) -> str:
+    return redact_passwords(str(value))
+
+
 def _format_field_value(value: object) -> str:
     if isinstance(value, dict):
         return ",".join(f"{k}:{_format_field_value(v)}" for k, v in value.items())
-    text = str(value)
+    text = _format_object(value)
     return text if text.isprintable() and " " not in text else repr(text)

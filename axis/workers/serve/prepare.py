@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import secrets
 from pathlib import Path
@@ -9,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from axis.addresses import redact_values
 from axis.durable import create_folder
 from axis.formats.decoding import decode_text
 from axis.formats.forms import resolve_saved_path
@@ -83,6 +85,13 @@ def write_running_settings(settings: Settings) -> Path:
     else:
         replace_private_file(config, resolve_manual_references(_NEW_CONFIG_HEADER).encode())
     home = str(Path(settings.home).absolute())
-    content = msgspec.toml.encode(msgspec.structs.replace(settings, home=home))
+    values = msgspec.to_builtins(msgspec.structs.replace(settings, home=home))
+    # Commands cannot work without the passwords of these sections, which are in no other file.
+    needed = {"amqp", "hub"} | ({"database"} if "AXIS_DATABASE_URL" in os.environ else set())
+    for name, section in values.items():
+        for key, value in list(section.items()) if isinstance(section, dict) else ():
+            if name not in needed and redact_values(value, key) != value:
+                del section[key]
+    content = msgspec.toml.encode(values)
     replace_private_file(config.with_name(RUNNING_SETTINGS_FILE), content)
     return config

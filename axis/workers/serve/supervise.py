@@ -299,3 +299,6 @@ def _run_child_process(
     except AxisError as error:
         log_startup_error(name, error.refusal)
         sys.exit(STARTUP_ERROR_EXIT_CODE)
+    except Exception:  # the interpreter's own traceback would show the passwords in addresses
+        log.exception("the process has crashed")
+        sys.exit(1)

@@ -15,6 +15,7 @@ import tomli_w
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from axis.addresses import has_credentials, redact_address
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeLevel, OfficeState
 from axis.envelope.filenames import make_safe_filenames
@@ -60,8 +61,8 @@ def prepare_enrollment_bundle(
         AxisError: the ledger has no log yet, or its key or a trust file cannot be read.
         AxisError: ``enrollment.bad-url``: ``url`` is not an HTTP or HTTPS address.
     """
-    if not re.fullmatch(r"https?://[^\s/@]+(/\S*)?", url):
-        raise AxisError("enrollment.bad-url", url=url.rpartition("@")[2][:200])
+    if has_credentials(url) or not re.fullmatch(r"https?://[^\s/@]+(/\S*)?", url):
+        raise AxisError("enrollment.bad-url", url=redact_address(url)[:200])
     material = open_trust_folder(settings).current()
     return EnrollmentBundle(
         url=url,

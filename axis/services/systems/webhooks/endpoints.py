@@ -8,6 +8,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.addresses import has_credentials
 from axis.delivery.backoff import NotificationHealth
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
@@ -39,6 +40,8 @@ def set_webhook(engine: sa.Engine, system_id: str, url: str, *, by: str, now: da
     webhook = WebhookRecord(
         system_id=system_id, url=validate_webhook_url(url), set_at=now, set_by=by
     )
+    if has_credentials(url):  # an address that is already stored may have a password parameter
+        raise AxisError("webhook.url", problem="admin.address-password", field="url")
     with transaction(engine) as connection:
         way = find_delivery_method(connection, system_id)
         if way is None:
