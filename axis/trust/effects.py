@@ -42,6 +42,7 @@ from axis.directory.values import (
     to_micros,
 )
 from axis.errors import AxisError
+from axis.trust.registry import SignaturePolicy
 from axis.trust.roles import REQUIRED_ROLES, AdminRole
 
 _CODE_IN_SUBJECT: Final = re.compile(r"(?<![\w.])(?:\d{3}\.\d\d\.\d\d\.)?[A-Z]\d\d(?:\.\w+)*(?!\w)")
@@ -203,6 +204,17 @@ class ChangeEffect:
             elif name != "succession_id":
                 values.append(str(value))
         return values
+
+
+def describe_signature_policy(system_id: str, policy: SignaturePolicy) -> RightChange:
+    """Return the effect of giving a system a signature policy."""
+    text = BilingualText(
+        vi=f"Hệ thống {system_id} áp dụng chính sách chữ ký {policy}.",
+        en=f"The system {system_id} gets the signature policy {policy}.",
+    )
+    # A weak policy admits signers that no registered certificate identifies.
+    weak = () if policy is SignaturePolicy.STRICT else ("cert register",)
+    return RightChange(commands=("policy signing", *weak), text=text, key=text.en)
 
 
 def list_named_offices(directory: Directory, subject: str) -> list[str]:

@@ -23,7 +23,6 @@ from axis.directory.snapshot import Directory
 from axis.directory.systems import plan_system_registration
 from axis.directory.values import ReceiveMethod, to_micros
 from axis.errors import AxisError
-from axis.services.systems.policies import describe_signature_policy
 from axis.store.directory_changes import insert_directory_change, open_directory_for_change
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
@@ -41,7 +40,7 @@ from axis.store.review import review_change, review_sending
 from axis.store.systems import save_last_requests
 from axis.store.trust import save_signature_policy, select_weak_system_ids
 from axis.store.vxp_links import count_possible_duplicates, select_held_items
-from axis.trust.effects import RightChange
+from axis.trust.effects import RightChange, describe_signature_policy
 from axis.trust.registry import SignaturePolicy
 
 __all__ = [

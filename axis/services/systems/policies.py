@@ -8,7 +8,6 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
 from axis.delivery.admission.policy import (
     PolicyAction,
     PolicyDecision,
@@ -22,7 +21,7 @@ from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.review import review_change
 from axis.store.systems import has_system
-from axis.trust.effects import RightChange
+from axis.trust.effects import describe_signature_policy
 from axis.trust.registry import SignaturePolicy, SystemSignaturePolicy
 
 
@@ -88,17 +87,6 @@ def set_signature_policy(
         trust.save_signature_policy(
             connection, system_id, policy, until=until, reason=reason, at=now
         )
-
-
-def describe_signature_policy(system_id: str, policy: SignaturePolicy) -> RightChange:
-    """Return the effect of giving a system a signature policy."""
-    text = BilingualText(
-        vi=f"Hệ thống {system_id} áp dụng chính sách chữ ký {policy}.",
-        en=f"The system {system_id} gets the signature policy {policy}.",
-    )
-    # A weak policy admits signers that no registered certificate identifies.
-    weak = () if policy is SignaturePolicy.STRICT else ("cert register",)
-    return RightChange(commands=("policy signing", *weak), text=text, key=text.en)
 
 
 def list_signature_policies(engine: sa.Engine) -> list[SystemSignaturePolicy]:
