@@ -61,8 +61,11 @@ class BackupSettings(SettingsSection, frozen=True):
     database_hours: float = 30.0  #: maximum age of the newest database backup
     verification_days: float = 8.0  #: maximum time since the last successful verification
     wal_bytes: int = 256 * 1024 * 1024  #: maximum WAL that a replication slot may hold back
+    recipient: str = ""  #: public half of the recovery key; ``axis backup key`` sets it
 
     def __post_init__(self) -> None:
+        if self.recipient and not (self.recipient.startswith("age1") and len(self.recipient) == 62):
+            raise ValueError("recipient must be the public half of a key, which starts with age1")
         if self.generations < 1:
             raise ValueError("generations must be at least 1")
 

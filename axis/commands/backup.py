@@ -6,7 +6,7 @@ import os
 import signal
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -14,12 +14,38 @@ from typing import TYPE_CHECKING
 import click
 
 from axis import VIETNAM_TIMEZONE
-from axis.commands.support.output import print_message
+from axis.commands.support.output import print_line, print_message, print_result
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
     from axis.operations.backup.folder import BackupFolder
+    from axis.operations.backup.versions import RecoveryKey
+
+add_recovery_key_option = click.option(
+    "--recovery-key",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="File with the recovery key, which opens the keys and settings in the backup.",
+)
+
+
+def show_recovery_key(key: RecoveryKey, file: Path | None) -> None:
+    """Print a new recovery key, or name the file that holds it."""
+    from axis.operations.backup.versions import compute_key_id
+
+    print_result(
+        "Put the recovery key {name} in two safes, because a lost machine cannot be restored "
+        "without it. Keep no copy on this machine or on the backup server:",
+        name=compute_key_id(str(key.to_public())),
+    )
+    print_line(f"  {file or key}")
+
+
+def is_output_discarded() -> bool:
+    """Return whether nobody would see a key that is printed."""
+    with suppress(OSError):
+        return os.path.samestat(os.fstat(sys.stdout.fileno()), Path(os.devnull).stat())
+    return False
 
 
 @contextmanager
@@ -71,25 +97,92 @@ def files(session: CommandSession) -> None:
 
 
 @backup.command
+@add_recovery_key_option
 @click.pass_obj
 @prepare_process()
-def verify(session: CommandSession) -> None:
+def verify(session: CommandSession, recovery_key: Path | None = None) -> None:
     """Restore the newest backup in a scratch folder, and check its ledger, content and keys.
 
     \b
     Examples:
       axis backup verify
-      AXIS_BACKUP_PATH=/srv/backup axis backup verify
+      axis backup verify --recovery-key /media/recovery.key
     """
     from axis.operations.backup.generations import verify_generation
+    from axis.operations.backup.recovery_key import check_recovery_key, read_recovery_key
 
     def print_end(at: datetime) -> None:
         time = at.astimezone(VIETNAM_TIMEZONE).isoformat()
         print_message("the restored database has all commits up to {time}", time=time)
 
+    if key := recovery_key and read_recovery_key(recovery_key):
+        with (folder := _open_backup(session)[0]).open_files():
+            check_recovery_key(folder.path, key)  # a wrong key is no failed verification
     with _run_step(session, "verification") as opened:
-        name = verify_generation(*opened, report_end=print_end)
+        name = verify_generation(*opened, report_end=print_end, recovery_key=key)
     print_message("verified the backup {name}", name=name)
+    if not opened[0].settings.backup.recipient:
+        print_message("the keys and settings are not encrypted; run `axis backup key`")
+    elif key:
+        print_message("the recovery key has opened all saved keys and settings")
+    else:
+        print_message(
+            "the encrypted keys and settings match their checksums, but were not opened; "
+            "add --recovery-key FILE to open them"
+        )
+
+
+@backup.command("key")
+@click.option(
+    "--output",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Save the new key in this file instead of printing it. An existing file supplies the key.",
+)
+@add_recovery_key_option
+@click.option("--yes", is_flag=True, help="Change the key. Without this option, nothing changes.")
+@click.pass_obj
+@prepare_process()
+def change_key(
+    session: CommandSession, output: Path | None, recovery_key: Path | None, yes: bool
+) -> None:
+    """Create or replace the recovery key, and encrypt the keys and settings in the backup to it.
+
+    Run it as root. To keep earlier versions of the files, give the old key with --recovery-key.
+
+    \b
+    Examples:
+      axis backup key --yes
+      axis backup key --output /media/new.key --recovery-key /media/recovery.key --yes
+    """
+    from axis.operations.backup import recovery_key as keys
+    from axis.operations.backup.versions import RecoveryKey, compute_key_id
+
+    if not output and is_output_discarded():
+        raise click.MissingParameter(param_hint="--output", param_type="option")
+    folder, config = _open_backup(session)
+    old = recovery_key and keys.read_recovery_key(recovery_key)
+    used = keys.check_key_change(folder, old)
+    if used and not old:
+        print_message(
+            "without --recovery-key, the saved keys and settings that this machine no longer has "
+            "are deleted from the backup"
+        )
+    if not yes:
+        print_message("nothing was changed; add --yes to create a new recovery key")
+        return
+    key = keys.provide_recovery_key(output, folder.settings) if output else RecoveryKey.generate()
+    if (recipient := str(key.to_public())) != folder.settings.backup.recipient:
+        if "AXIS_BACKUP_RECIPIENT" in os.environ or not (
+            config and os.access(config.parent, os.W_OK)
+        ):
+            raise AxisError("backup.key-settings")
+    elif used == {compute_key_id(recipient)}:
+        raise AxisError("backup.key-unchanged", path=str(output))
+    show_recovery_key(key, output)  # nothing is encrypted to it before this has succeeded
+    keys.change_recipient(folder, config, recipient, old)
+    print_message(
+        "the backup now uses this key; earlier snapshots and copies of its folder are unchanged"
+    )
 
 
 @backup.command

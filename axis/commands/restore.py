@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from axis import VIETNAM_TIMEZONE
-from axis.commands.backup import prepare_process
+from axis.commands.backup import add_recovery_key_option, prepare_process
 from axis.commands.support.output import print_message
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
@@ -39,6 +39,7 @@ from axis.errors import AxisError
     is_flag=True,
     help="Confirm the unusual paths and accounts that the command has listed.",
 )
+@add_recovery_key_option
 @click.option("--yes", is_flag=True, help="Restore. Without this option, nothing changes.")
 @click.pass_obj
 @prepare_process()
@@ -51,6 +52,7 @@ def restore(
     drill: bool,
     yes: bool,
     trust_settings: bool = False,
+    recovery_key: Path | None = None,
 ) -> None:
     """Restore the database, and all files that this machine has lost, from the backup in FOLDER.
 
@@ -58,9 +60,10 @@ def restore(
 
     \b
     Examples:
-      axis restore /srv/backup
+      axis restore /srv/backup --recovery-key /media/recovery.key
       axis restore /srv/backup --until 2026-11-01T14:30:00+07:00 --yes
     """
+    from axis.operations.backup.recovery_key import read_recovery_key
     from axis.operations.backup.restore import plan_restore, run_restore
 
     plan = plan_restore(
@@ -71,6 +74,7 @@ def restore(
         data=data_folder,
         is_drill=drill,
         is_trusted=trust_settings,
+        recovery_key=recovery_key and read_recovery_key(recovery_key),
     )
     settings = plan.backup.settings
     print_message(

@@ -7,11 +7,12 @@ import sys
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 from urllib.parse import urlsplit
 
 import click
 
+from axis.commands.backup import is_output_discarded, show_recovery_key
 from axis.commands.cert.anchors import add_trust_options, ask_about_trust
 from axis.commands.support.language import get_current_language, translate
 from axis.commands.support.output import print_line, print_message, print_refusal, print_result
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from axis.settings import Settings
 
 _T = TypeVar("_T")
+#: Beside the settings. It holds the recovery key until a setup has ended by printing it.
+_PENDING_KEY: Final = ".recovery-key"
 
 
 @click.command
@@ -33,6 +36,11 @@ _T = TypeVar("_T")
 )
 @click.option("--key", metavar="FILE", help="Private key of the TLS certificate.")
 @click.option("--backup", metavar="FOLDER", help="Folder for backups, on another server.")
+@click.option(
+    "--recovery-key",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Save the recovery key in this file instead of printing it. An existing file supplies it.",
+)
 @click.option("--admins", metavar="NAME,NAME", help="Accounts of the first two administrators.")
 @add_trust_options
 @click.option(
@@ -59,6 +67,7 @@ def setup(
     upgrade: bool,
     no_backup: bool,
     rebuild_rabbitmq: bool = False,
+    recovery_key: Path | None = None,
     **given: str | None,
 ) -> None:
     """Set up the axis on a machine that has the Debian package.
@@ -83,12 +92,14 @@ def setup(
             if upgrade:
                 _upgrade(has_backup=not no_backup)
                 return
-            _start(settings := _configure(given), may_rebuild=rebuild_rabbitmq)
+            _give_out_recovery_key(_configure(given), recovery_key)
+            _start(settings := machine.read_settings(), may_rebuild=rebuild_rabbitmq)
     except OSError as error:
         raise AxisError("setup.program-failed", command="axis", reason=str(error)) from error
     print_message("checking the installation")
     code = machine.run_doctor()
     _print_summary(settings)
+    _release_pending_key()
     context.exit(code)
 
 
@@ -169,6 +180,44 @@ def _configure(given: dict[str, str | None]) -> Settings:
         nginx.install_certificate(files, host)
     administrators.create_os_accounts(names)
     return machine.read_settings()
+
+
+def _give_out_recovery_key(settings: Settings, file: Path | None) -> None:
+    """Give a new installation its recovery key, before anything is backed up."""
+    from axis.operations.backup import recovery_key as keys
+    from axis.operations.setup.machine import CONFIG
+    from axis.services.ledger.signing import get_signer_state_folder
+
+    pending, recipient = CONFIG.with_name(_PENDING_KEY), settings.backup.recipient
+    key = keys.read_recovery_key(pending) if pending.exists() else None
+    if key and recipient not in ("", str(key.to_public())):
+        pending.unlink()  # `axis backup key` has replaced it
+        key = None
+    traces = get_signer_state_folder(settings), settings.path(settings.backup.path) / "files/home"
+    if not key and (recipient or settings.is_drill or any(map(os.path.exists, traces))):
+        if file:
+            print_message("--recovery-key is only for a new installation; use `axis backup key`")
+        return
+    key = keys.provide_recovery_key(file or pending, settings, key)
+    if recipient not in ("", str(key.to_public())):
+        raise AxisError("setup.conflict", options="--recovery-key")
+    show_recovery_key(key, file)
+    keys.save_recipient(CONFIG, str(key.to_public()))
+    if file:
+        pending.unlink(missing_ok=True)
+
+
+def _release_pending_key() -> None:
+    from axis.operations.backup.recovery_key import read_recovery_key
+    from axis.operations.setup.machine import CONFIG
+
+    if not (pending := CONFIG.with_name(_PENDING_KEY)).exists():
+        return
+    if is_output_discarded():
+        print_message("warning: the output was discarded; run `axis setup` to see the recovery key")
+        return
+    show_recovery_key(read_recovery_key(pending), None)
+    pending.unlink()
 
 
 def _start(settings: Settings, *, may_rebuild: bool) -> None:

@@ -113,7 +113,7 @@ want_chromium() { has_chromium || want_programs chromium; }
 
 want_test_programs() {
     want_chromium
-    want_programs 7z:p7zip-full cert-sync:ca-certificates-mono clamd:clamav-daemon composer curl git \
+    want_programs 7z:p7zip-full age cert-sync:ca-certificates-mono clamd:clamav-daemon composer curl git \
         go:golang-go haproxy javac:default-jdk-headless mcs:mono-mcs mvn:maven nginx npm openssl \
         pdfsig:poppler-utils php:php-cli promtool:prometheus redis-server softhsm2-util:softhsm2 sudo \
         systemd-analyze:systemd xmlsec1 zip

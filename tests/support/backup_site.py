@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import os
 import shutil
 import signal
@@ -94,6 +95,7 @@ class Site:
         handler = signal.getsignal(signal.SIGTERM)
         result = CliRunner().invoke(cli.axis, [*map(str, words)], env=environment)
         signal.signal(signal.SIGTERM, handler)
+        self.output = result.output
         if isinstance(result.exception, AxisError):
             print(result.exception)
             return result.exception.code
@@ -124,6 +126,21 @@ def read_tree(folder: Path) -> dict[str, bytes]:
         p for p in folder.rglob("*") if p.is_file() and not p.name.startswith((".", "axis.db"))
     )
     return {str(path.relative_to(folder)): path.read_bytes() for path in paths}
+
+
+def find_secrets(folder: Path, secrets: list[bytes]) -> list[Path]:
+    """Return the files with a PEM key, or with a secret in raw, hexadecimal or Base64 form."""
+    forms = {b"PRIVATE KEY-----", b"AGE-SECRET-KEY"}
+    for secret in secrets:
+        is_pem = secret.startswith(b"-----")
+        raw = base64.b64decode(secret.split(b"-----")[2])[-32:] if is_pem else secret
+        forms |= {raw, raw.hex().encode(), raw.hex().upper().encode()}
+        for encode in (base64.b64encode, base64.urlsafe_b64encode):
+            forms |= {encode(raw[start:])[:-4] for start in range(3)}
+    contents = (
+        (path, bytes(path) + path.read_bytes()) for path in folder.rglob("*") if path.is_file()
+    )
+    return [path for path, content in contents if any(form in content for form in forms)]
 
 
 @pytest.fixture

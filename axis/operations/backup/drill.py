@@ -17,7 +17,6 @@ import sqlalchemy as sa
 from axis.drill import DRILL_RECORD, MARKER_FILE, DrillMarker, isolate_if_drill
 from axis.durable import write_durably
 from axis.errors import AxisError
-from axis.operations.backup import files
 from axis.operations.backup.folder import (
     BackupFolder,
     create_private_folder,
@@ -64,6 +63,7 @@ def open_drill_copy(backup: BackupFolder, generation: Path, data: Path) -> Itera
             remove_private_folder(folder, account)
             create_private_folder(folder, account)
         copy = BackupFolder(own, settings, service=backup.service)
+        copy.recovery_key = backup.recovery_key
         copy.base, copy.wal, copy.config = database / "base", database / "wal", backup.config
         with act_as(find_writer(backup.base)):
             _copy_live_folder(generation, copy.base / generation.name, copy.database_account)
@@ -72,10 +72,9 @@ def open_drill_copy(backup: BackupFolder, generation: Path, data: Path) -> Itera
                 _copy_live_folder(wal, copy.wal, copy.database_account, skipped="*Z")
         with act_as(find_writer(backup.files)):
             _copy_live_folder(backup.files, copy.files, copy.service)
-        with copy.open_files():
-            _remove_private_keys(copy)
-            with suppress(OSError):  # this saves a second copy, unless the folder has content
-                copy.content.rename(settings.path(settings.bodies.path))
+        # This saves a second copy, unless the folder has content.
+        with copy.open_files(), suppress(OSError):
+            copy.content.rename(settings.path(settings.bodies.path))
         yield copy
     finally:
         for folder, account in folders.items():
@@ -116,12 +115,3 @@ def _copy_file(source: Path, target: Path, owner: pwd.struct_passwd) -> None:
     if not source.is_symlink():
         with source.open("rb") as file, act_as(owner), target.open("wb") as copy:
             shutil.copyfileobj(file, copy)
-
-
-def _remove_private_keys(copy: BackupFolder) -> None:
-    kept = files.get_backup_name(copy, copy.settings.path(copy.settings.gateway.tls_key))
-    for name in set(files.read_manifest(copy.path).names) - {kept}:
-        for version in files.list_versions(copy.path, name):
-            with version.open("rb") as file:
-                if b"PRIVATE KEY-----" in file.read(1 << 20):
-                    version.unlink()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import filecmp
 import logging
 import os
 import shutil
@@ -13,15 +12,25 @@ from pathlib import Path
 from typing import Final
 
 import msgspec
+from cryptography.exceptions import UnsupportedAlgorithm
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
-from axis.operations.backup.folder import (
-    BackupFolder,
-    create_timestamp,
-    list_named_paths,
+from axis.ledger.checkpoint import parse_checkpoint, verify_checkpoint
+from axis.ledger.note import VerifierKey, parse_exact_note
+from axis.operations.backup.folder import BackupFolder, create_timestamp, list_named_paths
+from axis.operations.backup.versions import (
+    RecoveryKey,
+    VersionWriter,
+    compute_key_id,
+    get_key_id,
+    list_all_versions,
+    list_folder_versions,
+    read_version,
 )
 from axis.operations.doctor.machine import list_secret_files
+from axis.services.installation.key_files import read_signer
 from axis.services.ledger.signing import get_signer_state_folder
 from axis.settings import RUNNING_SETTINGS_FILE
 from axis.store.bodies.disk import INCOMING_FOLDER, UPLOADS_FOLDER
@@ -49,6 +58,7 @@ class BackupManifest(msgspec.Struct, frozen=True):
     owner: str = "root"
     config: str = ""  #: the absolute path of the settings file
     names: list[str] = []  #: the files to restore, apart from content, tiles and checkpoints
+    installation: str = ""  #: identifies the salt key, even if its copy is damaged
 
 
 def read_manifest(path: Path) -> BackupManifest:
@@ -58,7 +68,7 @@ def read_manifest(path: Path) -> BackupManifest:
         return msgspec.json.decode(file.read_bytes(), type=prepare_struct_type(BackupManifest))
     except FileNotFoundError:
         return BackupManifest()
-    except msgspec.DecodeError as error:
+    except (msgspec.DecodeError, UnicodeError) as error:
         raise AxisError("backup.damaged", path=str(file), reason=str(error)) from error
 
 
@@ -70,39 +80,75 @@ def get_backup_name(backup: BackupFolder, path: Path) -> str:
 
 def list_versions(path: Path, name: str) -> list[Path]:
     """Return the saved versions of a key or another single file, the oldest first."""
-    return sorted((path / "files" / name).glob("[0-9]*Z"))
+    return list_folder_versions(path / "files" / name)
 
 
 def find_last_signed_size(backup: BackupFolder) -> tuple[int, int] | None:
     """Return the newest log of which the backup has a checkpoint, and its signed size."""
     path = max((backup.files / "signed").glob("[0-9][0-9][0-9][0-9]"), default=None)
-    return (int(path.name), _rank_checkpoint(path.read_bytes())[0]) if path else None
+    return (int(path.name), _rank_checkpoint(path.read_bytes(), None)[1]) if path else None
 
 
 def require_same_installation(backup: BackupFolder) -> None:
     """Refuse a backup of another installation, which is recognised by its permanent salt key."""
     salt = backup.settings.path(backup.settings.notary.salt_key)
     saved = list_versions(backup.path, get_backup_name(backup, salt))
-    if salt.exists() and saved and not _is_in(salt, saved):
+    if not (salt.exists() and saved) or find_copies(backup, salt, saved):
+        return
+    if _read_last_manifest(backup).installation != create_version_writer(backup).compute_tag(b""):
         raise AxisError("backup.foreign", path=str(backup.path), key=str(salt))
 
 
-def back_up_files(backup: BackupFolder, config: Path | None, *, is_full: bool = False) -> None:
+def create_version_writer(backup: BackupFolder) -> VersionWriter:
+    """Return the writer of this machine, or raise ``ledger.key-lost`` if it has no salt key."""
+    if not (salt := backup.settings.path(backup.settings.notary.salt_key)).exists():
+        raise AxisError("ledger.key-lost", path=str(salt))
+    return VersionWriter(salt.read_bytes(), backup.settings.backup.recipient)
+
+
+def find_copies(
+    backup: BackupFolder, path: Path, versions: list[Path], key: RecoveryKey | None = None
+) -> list[Path]:
+    """Return the versions that have a file's content. Without a salt key, they are opened."""
+    if not path.exists():
+        return []
+    if backup.settings.path(backup.settings.notary.salt_key).exists():
+        return create_version_writer(backup).find_copies(path.read_bytes(), versions)
+    return [version for version in versions if read_version(version, key) == path.read_bytes()]
+
+
+def iter_only_copies(backup: BackupFolder) -> Iterator[Path]:
+    """Yield the newest version of each key that is missing, damaged or retired on the machine."""
+    for path in _list_keys(backup):
+        versions = list_versions(backup.path, get_backup_name(backup, path))
+        if not path.exists() or _is_damaged_key(backup, path) or _is_retired(backup, path):
+            yield from versions[-1:]
+
+
+def back_up_files(
+    backup: BackupFolder,
+    config: Path | None,
+    *,
+    is_full: bool = False,
+    may_change_key: bool = False,
+) -> None:
     """Copy what has changed. With ``is_full``, folders that look unchanged are compared too.
 
     Raises:
         AxisError: ``ledger.key-lost``: the home has no salt key, so it may be lost altogether.
         AxisError: ``backup.foreign``: the folder holds the backup of another installation.
+        AxisError: ``backup.key-changed``: the settings do not name the backup's recovery key.
     """
     settings = backup.settings
     with backup.open_files():
-        if not (salt := settings.path(settings.notary.salt_key)).exists():
-            raise AxisError("ledger.key-lost", path=str(salt))
+        writer = create_version_writer(backup)
         require_same_installation(backup)
-        previous, started_at = read_manifest(backup.path), time.time()
+        if not may_change_key:
+            _require_same_recipient(backup)
+        previous, started_at = _read_last_manifest(backup), time.time()
         is_full |= previous.started_at > started_at
         since = 0 if is_full else previous.started_at - _CLOCK_TOLERANCE_S
-        keys = {path for key, path in list_secret_files(settings) if key != "AXIS_CONFIG"}
+        keys = _list_keys(backup)
         paths = keys | set(_iter_single_files(backup, config)) - {config}
         for path in paths:
             is_key = path in keys or any(map(path.match, _SECRET_PATTERNS))
@@ -111,30 +157,53 @@ def back_up_files(backup: BackupFolder, config: Path | None, *, is_full: bool = 
                 _save_version(backup, path, get_backup_name(backup, path), is_key=is_key)
         if config:
             _save_version(backup, config, "config", is_key=True)
-        signed = get_signer_state_folder(settings)
-        _write_checkpoints(_read_newer_checkpoints(signed, "[0-9]*", backup.files / "signed"))
-        _copy_ledger(settings.path(settings.notary.tiles), backup.files / "ledger", since)
+        if writer.recipient:
+            _encrypt_earlier_versions(backup, writer)
+        back_up_ledger(backup, _find_ledger_key(backup), since)
         if not settings.bodies.url:
             _copy_new_files(settings.path(settings.bodies.path), backup.content, since)
         # After a crash before this line, the next run looks at the same folders again.
         names = sorted(get_backup_name(backup, path) for path in paths)
-        manifest = BackupManifest(started_at, backup.service.pw_name, str(config or ""), names)
+        manifest = BackupManifest(
+            started_at, backup.service.pw_name, str(config or ""), names, writer.compute_tag(b"")
+        )
         write_durably(backup.files / "manifest.json", msgspec.json.encode(manifest))
         backup.record_success("files")
 
 
+def back_up_ledger(backup: BackupFolder, key: VerifierKey | None, since: float) -> None:
+    """Copy new tiles, and the checkpoints that are newer than their copies or repair them."""
+    settings, signed = backup.settings, get_signer_state_folder(backup.settings)
+    _write_checkpoints(_read_newer_checkpoints(signed, "[0-9]*", backup.files / "signed", key))
+    _copy_ledger(settings.path(settings.notary.tiles), backup.files / "ledger", since, key)
+
+
+def iter_missing_files(
+    backup: BackupFolder, locate: Callable[[str], Path]
+) -> Iterator[tuple[Path, bytes]]:
+    """Yield the path and content of each single file that a restore must install."""
+    settings, key = backup.settings, backup.recovery_key
+    for name in read_manifest(backup.path).names:
+        target, versions = locate(name), list_versions(backup.path, name)
+        if not versions or (target.exists() and not _is_retired(backup, target, key)):
+            continue
+        if name.endswith(("-wal", "-shm")) and locate(name[:-4]).exists():
+            continue  # SQLite has merged it into its database
+        content = read_version(versions[-1], key)
+        is_withheld = settings.is_drill and b"PRIVATE KEY-----" in content
+        if not is_withheld or target == settings.path(settings.gateway.tls_key):
+            yield target, content
+
+
 def restore_files(backup: BackupFolder, locate: Callable[[str], Path]) -> None:
     """Install the keys, settings and tiles that are missing. ``locate`` maps names to paths."""
-    settings, manifest = backup.settings, read_manifest(backup.path)
-    signing_key = get_backup_name(backup, settings.path(settings.notary.key))
-    for name in manifest.names:
-        target, versions = locate(name), list_versions(backup.path, name)
-        if name == signing_key and target.exists() and _is_in(target, versions[:-1]):
+    settings = backup.settings
+    for target, content in list(iter_missing_files(backup, locate)):
+        if target.exists():
             target.rename(f"{target}.before-{create_timestamp()}")  # it has been retired since
-        if versions and not target.exists():
-            backup.install_file(target, versions[-1].read_bytes())
+        backup.install_file(target, content)
     tiles = locate(get_backup_name(backup, settings.path(settings.notary.tiles)))
-    _copy_ledger(backup.files / "ledger", tiles, 0)
+    _copy_ledger(backup.files / "ledger", tiles, 0, _find_ledger_key(backup))
 
 
 def restore_checkpoints(backup: BackupFolder) -> bool:
@@ -145,7 +214,8 @@ def restore_checkpoints(backup: BackupFolder) -> bool:
     )
     # The marker tells a repeated restore that these are copies, until a new segment is signed.
     marker = backup.settings.path(".checkpoints-restored")
-    if (newer := _read_newer_checkpoints(saved, "[0-9]*", own)) or not newest:
+    newer = _read_newer_checkpoints(saved, "[0-9]*", own, _find_ledger_key(backup))
+    if newer or not newest:
         write_durably(marker, newest.encode())
     _write_checkpoints(newer)
     return not (marker.exists() and marker.read_text() == newest)
@@ -199,26 +269,86 @@ def _iter_single_files(backup: BackupFolder, config: Path | None) -> Iterator[Pa
         yield path
 
 
-def _is_in(path: Path, versions: list[Path]) -> bool:
-    return any(filecmp.cmp(path, version, shallow=False) for version in versions)
+def _list_keys(backup: BackupFolder) -> set[Path]:
+    return {path for key, path in list_secret_files(backup.settings) if key != "AXIS_CONFIG"}
+
+
+def _read_last_manifest(backup: BackupFolder) -> BackupManifest:
+    with suppress(AxisError):  # a damaged one leads to a full comparison, which replaces it
+        return read_manifest(backup.path)
+    return BackupManifest()
+
+
+def _require_same_recipient(backup: BackupFolder) -> None:
+    """Keep outdated settings from saving the keys unencrypted, or under a replaced key."""
+    settings = backup.settings
+    salt = get_backup_name(backup, settings.path(settings.notary.salt_key))
+    for expected in map(get_key_id, list_versions(backup.path, salt)[-1:]):
+        if expected not in ("", compute_key_id(settings.backup.recipient)):
+            raise AxisError("backup.key-changed", path=str(backup.path), expected=expected)
+
+
+def _encrypt_earlier_versions(backup: BackupFolder, writer: VersionWriter) -> None:
+    for version in list_all_versions(backup.path):
+        if not get_key_id(version):
+            writer.renew(version, version.read_bytes())
+    for name in ("home", "root"):  # a verification of 1.1.0 that was killed leaves the keys here
+        shutil.rmtree(backup.files / ".scratch" / name, ignore_errors=True)
+
+
+def _is_retired(backup: BackupFolder, path: Path, key: RecoveryKey | None = None) -> bool:
+    """Return whether a file is a former signing key, as on an old copy of the machine."""
+    if path != backup.settings.path(backup.settings.notary.key):
+        return False
+    versions = list_versions(backup.path, get_backup_name(backup, path))
+    copies = find_copies(backup, path, versions, key)
+    if not copies or versions[-1] in copies:
+        return False
+    return bool(get_key_id(versions[-1])) or _is_private_key(versions[-1].read_bytes())
+
+
+def _is_private_key(content: bytes) -> bool:
+    with suppress(ValueError, TypeError, UnsupportedAlgorithm):
+        return bool(load_pem_private_key(content, password=None))
+    return False
+
+
+def _is_damaged_key(backup: BackupFolder, path: Path) -> bool:
+    settings, content = backup.settings, path.read_bytes()
+    if path in map(settings.path, (settings.notary.key, settings.courier.key)):
+        return not _is_private_key(content)
+    is_short = path == settings.path(settings.access.key) and len(content) < 32
+    is_truncated = content.count(b"-----BEGIN ") > content.count(b"-----END ")
+    return is_short or is_truncated or not any(content)
 
 
 def _save_version(backup: BackupFolder, path: Path, name: str, *, is_key: bool) -> None:
     """Save a file that has changed. Earlier versions are kept only of keys and settings."""
-    versions = list_versions(backup.path, name)
-    # A retired signing key that returns with an old copy of the machine is not the newest one.
-    is_signing_key = path == backup.settings.path(backup.settings.notary.key)
-    if is_signing_key and b"-----END PRIVATE KEY-----" not in path.read_bytes():
-        return  # a damaged file must not become the newest key
-    if not _is_in(path, versions if is_signing_key else versions[-1:]):
-        copy_file(path, backup.files / name / create_timestamp())
+    writer, versions = create_version_writer(backup), list_versions(backup.path, name)
+    content = path.read_bytes()
+    copies = writer.find_copies(content, versions)
+    if versions and versions[-1] in copies:
+        writer.renew(versions[-1], content)
+    elif not (versions and is_key and (_is_damaged_key(backup, path) or _is_retired(backup, path))):
+        writer.write(backup.files / name, content)
         for version in () if is_key else versions:
             version.unlink()
 
 
-def _copy_ledger(source: Path, target: Path, since: float) -> None:
+def _find_ledger_key(backup: BackupFolder) -> VerifierKey | None:
+    """Return the ledger's public key, unless its file is unusable or it is in a token."""
+    settings = backup.settings
+    with suppress(AxisError):
+        key = read_signer(settings.path(settings.notary.key), settings.notary.origin).verifier
+        for newest in sorted(get_signer_state_folder(settings).glob("[0-9]*"))[-1:]:
+            key = key.follow(newest.read_text("utf-8", "replace"))
+        return key
+    return None
+
+
+def _copy_ledger(source: Path, target: Path, since: float, key: VerifierKey | None) -> None:
     # A checkpoint is read before its tiles and written after them, so it never lacks one.
-    newer = _read_newer_checkpoints(source, "[0-9]*/checkpoint", target)
+    newer = _read_newer_checkpoints(source, "[0-9]*/checkpoint", target, key)
     _copy_new_files(source, target, since)
     _write_checkpoints(newer)
 
@@ -228,20 +358,28 @@ def _write_checkpoints(notes: dict[Path, bytes]) -> None:
         write_durably(path, note)
 
 
-def _read_newer_checkpoints(source: Path, pattern: str, target: Path) -> dict[Path, bytes]:
-    """Return the checkpoints that are larger than their copies, by the path of the copy."""
+def _read_newer_checkpoints(
+    source: Path, pattern: str, target: Path, key: VerifierKey | None
+) -> dict[Path, bytes]:
+    """Return the checkpoints that rank above their copies, by the path of the copy."""
     notes = {target / path.relative_to(source): path.read_bytes() for path in source.glob(pattern)}
     return {
         path: note
         for path, note in notes.items()
-        if _rank_checkpoint(note) > _rank_checkpoint(path.read_bytes() if path.exists() else b"")
+        if not path.exists()
+        or _rank_checkpoint(note, key) > _rank_checkpoint(path.read_bytes(), key)
     }
 
 
-def _rank_checkpoint(note: bytes) -> tuple[int, int]:
-    """Order checkpoints by their size, and then by their number of signatures."""
-    lines = note.splitlines()
-    return int(lines[1]) if lines[1:] and lines[1].isdigit() else -1, len(lines)
+def _rank_checkpoint(note: bytes, key: VerifierKey | None) -> tuple[bool, int, int]:
+    """Order checkpoints by their validity, their size, and their number of signatures."""
+    size = -1
+    try:
+        size = parse_checkpoint((parsed := parse_exact_note(note)).text).size
+        is_valid = bool(key and verify_checkpoint(parsed, key.for_note(parsed.text)))
+    except AxisError as error:
+        is_valid = error.code == "ledger.key-replaced"  # this machine's key is the outdated one
+    return is_valid, size, len(note.splitlines())
 
 
 def _copy_new_files(source: Path, target: Path, since: float) -> None:

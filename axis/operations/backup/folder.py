@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -24,11 +24,16 @@ from axis.errors import AxisError
 from axis.privileges import act_as, can_replace, find_owner, get_account, hand_over_folder, is_root
 from axis.settings import Settings
 
+if TYPE_CHECKING:
+    from axis.operations.backup.versions import RecoveryKey
+
 ROOT_ACCOUNT: Final = pwd.getpwuid(0)
 #: The name of a generation, which is the time at which it was complete.
 TIMESTAMP_FORMAT: Final = "%Y%m%dT%H%M%S.%fZ"
 #: A file in the home that exists from a new start of the WAL stream until the next generation.
 INTERRUPTION_MARKER: Final = ".backup-interrupted"
+#: A file in the home that names the secrets which the recovery key does not protect.
+EXPOSURE_RECORD: Final = ".backup-exposed"
 
 
 def create_timestamp() -> str:
@@ -114,6 +119,7 @@ class BackupFolder:
         self.service = service or find_owner(home) or find_account(owner)
         self.database_account = self.service if self.sqlite else find_account("postgres")
         self.config: Path | None = None  #: the settings file, beside which secrets are restored
+        self.recovery_key: RecoveryKey | None = None  #: set for a restore
 
     def require_separate(self, path: Path) -> None:
         """Raise ``settings.unprotected`` if the service could replace a folder of PostgreSQL."""

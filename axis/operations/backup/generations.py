@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import shutil
 import sqlite3
+import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from datetime import datetime
 from pathlib import Path
 
@@ -15,8 +16,10 @@ from msgspec.structs import replace
 from axis.durable import sync_file, sync_folder, write_durably
 from axis.errors import AxisError
 from axis.ledger.tokenuri import is_token_uri
-from axis.operations.backup import files, postgresql
+from axis.operations.backup import damage, files, postgresql
 from axis.operations.backup.folder import INTERRUPTION_MARKER, BackupFolder, create_timestamp
+from axis.operations.backup.recovery_key import record_exposed_files
+from axis.operations.backup.versions import RecoveryKey, is_intact, list_all_versions, read_version
 from axis.privileges import act_as
 from axis.services.audit.consistency import InvariantViolation, check_consistency
 from axis.services.installation.resources import open_body_store, open_sealer, use_database
@@ -54,7 +57,10 @@ def create_generation(backup: BackupFolder, config: Path | None) -> str:
             generations.append(new.rename(backup.base / create_timestamp()))
             sync_folder(backup.base)
             files.back_up_files(backup, config, is_full=True)
+            damage.repair_ledger(backup, backup.settings.database_url)
             with act_as(backup.service):
+                done = backup.files / "database.done"
+                damage.repair_content(backup, done.stat().st_mtime if done.exists() else 0)
                 backup.settings.path(INTERRUPTION_MARKER).unlink(missing_ok=True)
             backup.record_success("database")
             verified = [path for path in generations if (path / "verified").exists()]
@@ -65,6 +71,7 @@ def create_generation(backup: BackupFolder, config: Path | None) -> str:
             postgresql.prune_wal(backup, kept)
         with backup.open_files():
             _prune_content(backup, kept[0].name)
+        record_exposed_files(backup)
     return kept[-1].name
 
 
@@ -81,10 +88,12 @@ def verify_generation(
     config: Path | None,
     *,
     report_end: Callable[[datetime], None] | None = None,
+    recovery_key: RecoveryKey | None = None,
 ) -> str:
     """Restore the newest generation in a scratch folder, check it, and return its name.
 
-    ``report_end`` receives the time up to which the restored database has all commits.
+    ``report_end`` receives the time up to which the restored database has all commits. Damaged
+    files are copied again first. Without ``recovery_key``, encrypted files are not opened.
 
     Raises:
         AxisError: the backup cannot be restored, or its ledger, content or keys are damaged.
@@ -93,19 +102,21 @@ def verify_generation(
         if not generations:
             raise AxisError("backup.empty", path=str(backup.path))
         generation = generations[-1]
-        with backup.open_files():
-            # The WAL must reach the last signed entry. An SQLite generation ends earlier.
-            signed = None if backup.sqlite else files.find_last_signed_size(backup)
         try:
+            files.back_up_files(backup, config, is_full=True)
+            with backup.open_files():
+                _check_versions(backup, recovery_key)
+                # The WAL must reach the last signed entry. An SQLite generation ends earlier.
+                signed = None if backup.sqlite else files.find_last_signed_size(backup)
             scratch = stack.enter_context(_open_scratch_folder(backup.base))
             with open_restored_database(backup, generation, scratch / "data") as url:
                 if report_end:
                     report_end(postgresql.find_replay_end(backup, generation, url))
                 files.back_up_files(backup, config)  # the replayed WAL refers to the latest files
-                with act_as(backup.service), _open_scratch_folder(backup.files) as home:
-                    with backup.open_files():
-                        files.restore_files(backup, home.joinpath)
-                    _check_installation(backup, _build_trial_settings(backup, home, url), signed)
+                damage.repair_ledger(backup, url)
+                is_deep = not damage.repair_content(backup)  # it has hashed all content
+                with act_as(backup.service), _open_trial(backup, url, recovery_key) as trial:
+                    _check_installation(backup, trial, signed, is_deep=is_deep)
         except (AxisError, OSError):
             (generation / "verified").unlink(missing_ok=True)
             backup.record_success("verification", is_successful=False)
@@ -161,35 +172,58 @@ def _prune_content(backup: BackupFolder, oldest: str) -> None:
     with use_database(settings.database_url) as engine:
         for digest in iter_content_digests(engine, is_purged=False) if gone else ():
             gone.pop(digest.hex(), None)  # it is lost, and the backup has the only copy
-    known = msgspec.json.decode(record.read_bytes()) if record.exists() else {}
+    known: dict[str, str] = {}
+    with suppress(FileNotFoundError, ValueError):  # without the record, content is kept longer
+        known = msgspec.json.decode(record.read_bytes())
     noticed = {name: known.get(name) or create_timestamp() for name in gone}
     for name in [name for name in gone if noticed[name] < oldest]:
         gone[name].unlink()
     write_durably(record, msgspec.json.encode(noticed))
 
 
-def _build_trial_settings(backup: BackupFolder, home: Path, url: str) -> Settings:
-    """Return settings that refer only to the restored copies, and to the content in the backup."""
+def _check_versions(backup: BackupFolder, key: RecoveryKey | None) -> None:
+    for version in list_all_versions(backup.path):
+        if not is_intact(version):
+            reason = str(version.relative_to(backup.path))
+            raise AxisError("backup.damaged", path=str(backup.path), reason=reason)
+        if key:
+            read_version(version, key)
+
+
+@contextmanager
+def _open_trial(backup: BackupFolder, url: str, key: RecoveryKey | None) -> Iterator[Settings]:
+    """Yield settings for the restored database, and the backup's keys, tiles and content."""
     settings, notary = backup.settings, backup.settings.notary
-    paths = {
-        field: files.get_backup_name(backup, settings.path(value))
-        for field in ("key", "salt_key", "tiles")
-        if not is_token_uri(value := getattr(notary, field))
-    }
-    (backup.content / "incoming").mkdir(parents=True, exist_ok=True)
-    return replace(
-        settings,
-        home=str(home),
-        database=DatabaseSettings(url=url),
-        notary=replace(notary, **paths),
-        bodies=settings.bodies
-        if settings.bodies.url
-        else replace(settings.bodies, path=str(backup.content)),
-    )
+    with (
+        _open_scratch_folder(backup.files) as tiles,
+        tempfile.TemporaryDirectory(prefix="axis-verify-", dir="/tmp") as local,  # never the share
+    ):
+        paths = {"tiles": str(tiles)}
+        with backup.open_files():
+            if (saved := backup.files / "ledger").exists():
+                shutil.copytree(saved, tiles, dirs_exist_ok=True)
+            for field in ("salt_key",) if is_token_uri(notary.key) else ("salt_key", "key"):
+                own = settings.path(getattr(notary, field))
+                for version in files.list_versions(backup.path, files.get_backup_name(backup, own))[
+                    -1:
+                ]:
+                    # An identical key on the machine stands in for one that cannot be opened.
+                    if key or not files.find_copies(backup, own, [version]):
+                        write_durably(Path(local, field), read_version(version, key), mode=0o600)
+                        paths[field] = f"{local}/{field}"
+        (backup.content / "incoming").mkdir(parents=True, exist_ok=True)
+        yield replace(
+            settings,
+            database=DatabaseSettings(url=url),
+            notary=replace(notary, **paths),
+            bodies=settings.bodies
+            if settings.bodies.url
+            else replace(settings.bodies, path=str(backup.content)),
+        )
 
 
 def _check_installation(
-    backup: BackupFolder, trial: Settings, signed: tuple[int, int] | None
+    backup: BackupFolder, trial: Settings, signed: tuple[int, int] | None, *, is_deep: bool
 ) -> None:
     problems = []
     with use_database(trial.database_url) as engine:
@@ -204,16 +238,16 @@ def _check_installation(
             result = verify_log(trial.database_url, log=log, folder=tiles, key=key, processes=1)
             problems += [] if result.is_valid else [f"ledger {log}"]
     # A fault that the installation has itself is no fault of its backup.
-    if violations := _find_violations(trial):
-        violations -= _find_violations(backup.settings)
+    if violations := _find_violations(trial, is_deep=is_deep):
+        violations -= _find_violations(backup.settings, is_deep=is_deep)
     problems += sorted(f"{violation.what} {violation.name}" for violation in violations)
     if problems:
         raise AxisError("backup.damaged", path=str(backup.path), reason=", ".join(problems[:10]))
 
 
-def _find_violations(settings: Settings) -> set[InvariantViolation]:
+def _find_violations(settings: Settings, *, is_deep: bool) -> set[InvariantViolation]:
     with use_database(settings.database_url) as engine:
-        bodies, is_deep = open_body_store(settings), not settings.bodies.url
+        bodies, is_deep = open_body_store(settings), is_deep and not settings.bodies.url
         sealer = open_sealer(settings)
         # A document that was repaired after the backup would make the backup look damaged.
         return set(check_consistency(engine, bodies, sealer, deep=is_deep, with_documents=False))

@@ -30,6 +30,8 @@ from axis.operations.backup.folder import (
 )
 from axis.operations.backup.generations import open_restored_database
 from axis.operations.backup.postgresql import find_replay_end, format_until, is_server_running
+from axis.operations.backup.recovery_key import check_recovery_key
+from axis.operations.backup.versions import RecoveryKey, compute_key_id, get_key_id, read_version
 from axis.operations.backup.wal import list_segments
 from axis.privileges import act_as, act_as_owner, can_change, can_replace, find_owner, is_root
 from axis.services.accounts.os_account import has_os_account
@@ -66,6 +68,7 @@ def plan_restore(
     data: Path | None,
     is_drill: bool = False,
     is_trusted: bool = False,
+    recovery_key: RecoveryKey | None = None,
 ) -> RestorePlan:
     """Choose the named or the newest generation up to ``until``. ``config`` may be missing.
 
@@ -73,11 +76,14 @@ def plan_restore(
         AxisError: ``backup.empty``: there is no such generation.
         AxisError: ``backup.foreign``: the machine has the keys of another installation.
         AxisError: ``backup.drill-on-production`` or ``backup.drill-home``: the two would be mixed.
+        AxisError: ``backup.key-needed`` or ``backup.key-wrong``: a lost file cannot be opened.
         AxisError: ``backup.unconfirmed``: root must confirm a target with ``is_trusted``.
     """
     with act_as(writer := find_writer(path / "files")):
         manifest = files.read_manifest(path)
-        saved = [_read_saved(path, version) for version in files.list_versions(path, "config")]
+        saved = files.list_versions(path, "config")
+        check_recovery_key(path, recovery_key)
+    read = partial(_read_saved, path, writer, recovery_key)
     if not manifest.names:
         raise AxisError("backup.empty", path=str(path))
     record = confirmation.read_record(path, writer)
@@ -87,8 +93,8 @@ def plan_restore(
         is_known = record or config == confirmation.CONFIG or _is_roots_own(manifest, writer)
         if must_confirm and not (is_known or can_replace(writer, config)):
             raise AxisError("backup.unconfirmed", values=f"AXIS_CONFIG = {named!r}")
-    is_lost = bool(saved and config and (not config.exists() or _is_left_over(saved, config)))
-    content = saved[-1] if is_lost else b""
+    is_lost = bool(saved and config and (not config.exists() or _is_left_over(saved, config, read)))
+    content = read(saved[-1]) if is_lost else b""
     variables = list_settings_variables()
     settings = (
         parse_settings(content, variables, source=str(path)) if is_lost else load_settings(config)
@@ -97,19 +103,17 @@ def plan_restore(
     service = find_owner(config, None if is_lost else settings.path(""))
     service = service or _find_service(manifest, writer, record, must_confirm=must_confirm)
     backup = BackupFolder(path, settings, service=service)
-    backup.config = config
+    backup.config, backup.recovery_key = config, recovery_key
     if must_confirm and service.pw_uid and config and (is_lost or can_change(service, config)):
         _require_confirmed(backup, config, content, record)
     if is_drill:
         refuse_production(settings)
         if saved and not backup.sqlite:  # another home would still share PostgreSQL
-            refuse_production(parse_settings(saved[-1], {}, source=str(path)))
+            refuse_production(parse_settings(read(saved[-1]), {}, source=str(path)))
         backup.sqlite = BackupFolder(path, build_drill_settings(settings, DrillMarker())).sqlite
     elif settings.is_drill:
         raise AxisError("backup.drill-home", path=str(settings.path("")))
-    if not is_drill or writer == service:  # a drill writes no lock, and changes no owner
-        with act_as(service) if is_drill else backup.open_files():
-            files.require_same_installation(backup)
+    _require_readable(backup, writer, is_drill=is_drill)
     backup.require_separate(backup.base)
     limit = until.astimezone(UTC).strftime(TIMESTAMP_FORMAT) if until else "Z"
     with act_as(find_writer(backup.base)) if is_drill else backup.open_generations():
@@ -142,11 +146,29 @@ def plan_restore(
     )
 
 
-def _read_saved(path: Path, version: Path) -> bytes:
+def _read_saved(
+    path: Path, writer: pwd.struct_passwd, key: RecoveryKey | None, version: Path
+) -> bytes:
     """Read saved settings. Their writer's user ID may be another account's on this machine."""
-    if Path(os.path.realpath(version)).parent != (path / "files").resolve() / "config":
-        raise AxisError("backup.damaged", path=str(version), reason=os.strerror(errno.ELOOP))
-    return version.read_bytes()
+    with act_as(writer):
+        if Path(os.path.realpath(version)).parent != (path / "files").resolve() / "config":
+            raise AxisError("backup.damaged", path=str(version), reason=os.strerror(errno.ELOOP))
+        return read_version(version, key)
+
+
+def _require_readable(backup: BackupFolder, writer: pwd.struct_passwd, *, is_drill: bool) -> None:
+    """Refuse a foreign backup, and open each needed single file before anything has changed."""
+    if not is_drill:
+        with backup.open_files():
+            files.require_same_installation(backup)
+            list(files.iter_missing_files(backup, partial(_locate, backup.settings)))
+        return
+    with act_as(writer):  # a drill writes no lock, and changes no owner
+        if writer == backup.service:
+            files.require_same_installation(backup)
+        for name in files.read_manifest(backup.path).names:
+            for version in filter(get_key_id, files.list_versions(backup.path, name)[-1:]):
+                read_version(version, backup.recovery_key)
 
 
 def _is_roots_own(manifest: files.BackupManifest, writer: pwd.struct_passwd) -> bool:
@@ -190,12 +212,20 @@ def _require_confirmed(
         require(confirmation.parse_file_values(content, config))
 
 
-def _is_left_over(saved: list[bytes], config: Path) -> bool:
+def _is_left_over(saved: list[Path], config: Path, read: Callable[[Path], bytes]) -> bool:
     """Return whether a machine without production has an earlier version of the settings."""
     settings = load_settings(config)
-    has_production = settings.path(settings.notary.salt_key).exists() and not settings.is_drill
+    if settings.path(settings.notary.salt_key).exists() and not settings.is_drill:
+        return False
     with act_as_owner(config):
-        return not has_production and config.read_bytes() in saved[:-1]
+        content = config.read_bytes()
+    for version in saved[:-1]:
+        with suppress(AxisError):  # a damaged earlier version must not prevent the restore
+            if read(version) == content:
+                return True
+    # A change of the recovery key may have deleted that version.
+    own, newest = compute_key_id(settings.backup.recipient), get_key_id(saved[-1])
+    return bool(own and newest) and own != newest
 
 
 def run_restore(plan: RestorePlan, report_end: Callable[[datetime], None] = lambda _: None) -> bool:

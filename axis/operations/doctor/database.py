@@ -10,7 +10,7 @@ from typing import Any, Final
 from msgspec import UNSET
 
 from axis.errors import AxisError
-from axis.operations.backup.folder import INTERRUPTION_MARKER
+from axis.operations.backup.folder import EXPOSURE_RECORD, INTERRUPTION_MARKER
 from axis.operations.backup.share import PROBE_TIMEOUT_S, inspect_share, read_failure
 from axis.operations.doctor.disks import (
     VOLATILE_FILE_SYSTEMS,
@@ -177,6 +177,10 @@ def _check_backup_folder(context: CheckContext, findings: CheckFindings) -> None
             facts["problem"] = "doctor.backup-blocking"  # the only alert must mention the stop
         findings.add(AxisError("doctor.backup-unreachable", **facts))
         return
+    if not limits.recipient:
+        findings.add(AxisError("doctor.backup-unencrypted", path=limits.path))
+    elif (record := settings.path(EXPOSURE_RECORD)).exists() and record.stat().st_size:
+        findings.add(AxisError("doctor.backup-exposed", names=record.read_text("utf-8", "replace")))
     if (free := share.free_bytes) < settings.intake.free_bytes:
         findings.add(AxisError("doctor.backup-disk", path=limits.path, free_mb=free // 1_000_000))
     for step, command, limit_s in (

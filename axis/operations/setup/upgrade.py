@@ -18,6 +18,7 @@ from axis.durable import open_durably, sync_folder
 from axis.errors import AxisError
 from axis.operations.backup.folder import create_timestamp
 from axis.operations.backup.share import open_share
+from axis.operations.backup.versions import encrypt_content
 from axis.operations.doctor.machine import list_secret_files
 from axis.operations.setup.machine import (
     CONFIG,
@@ -176,9 +177,9 @@ def _dump_installation(settings: Settings) -> Path:
     folder.mkdir()
     try:
         url = sa.make_url(settings.database_url)
-        files = {CONFIG, *(path for _, path in list_secret_files(settings))}
+        files = keys = {CONFIG, *(path for _, path in list_secret_files(settings))}
         if url.drivername.startswith("sqlite"):
-            files |= {Path(f"{url.database}{suffix}") for suffix in ("", "-wal")}
+            files = keys | {Path(f"{url.database}{suffix}") for suffix in ("", "-wal")}
         else:
             target = url.set(drivername="postgresql")._replace(password=None).render_as_string()
             words, env = ("pg_dump", "-wFc", target), {"PGPASSWORD": url.password or ""}
@@ -186,10 +187,16 @@ def _dump_installation(settings: Settings) -> Path:
                 run_program(*words, user="axis", env=env, output=dump)
         service = pwd.getpwnam("axis")
         for path in filter(os.path.exists, files):
-            with open_durably(Path(f"{folder}{os.path.normpath(path)}"), mode=0o600) as copy:
+            ending = ".age" if path in keys and settings.backup.recipient else ""
+            with open_durably(
+                Path(f"{folder}{os.path.normpath(path)}{ending}"), mode=0o600
+            ) as copy:
                 os.fchown(copy.fileno(), service.pw_uid, service.pw_gid)
                 with act_as(service), path.open("rb") as file:
-                    shutil.copyfileobj(file, copy)
+                    if ending:
+                        copy.write(encrypt_content(file.read(), settings.backup.recipient))
+                    else:
+                        shutil.copyfileobj(file, copy)
         run_program("sync", "--file-system", folder)
         return folder.rename(_SAVED / create_timestamp())
     finally:

@@ -171,13 +171,9 @@ def test_purged_content_leaves_the_backup_but_lost_content_stays(site: Site) -> 
     assert find(site.backup) == [False, True]
 
 
-@pytest.mark.parametrize(
-    "pattern",
-    ["base/2*/data", "files/content/*/*/*", "files/ledger/*/tile/0/*/*", "files/*/salt.key/*"],
-)
-def test_verification_finds_damage_and_the_doctor_reports_it(site: Site, pattern: str) -> None:
+def test_verification_finds_damage_and_the_doctor_reports_it(site: Site) -> None:
     assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
-    for path in site.backup.glob(pattern):
+    for path in site.backup.glob("base/2*/data"):
         path.write_bytes(bytes(path.stat().st_size))
     before = read_tree(site.home)
     assert site.run("backup", "verify") != "ok"

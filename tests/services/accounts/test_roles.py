@@ -34,7 +34,7 @@ agent backup, agent restore, system dossiers list, courier, portal, enrollment l
 agent install, agent send,
 agent enroll, agent run, agent open, agent status, agent list, agent doctor, agent vxp,
 chaos soak, chaos cluster, chaos model, chaos search,
-db upgrade, db check, backup, backup files, backup verify, backup repair, restore,
+db upgrade, db check, backup, backup files, backup verify, backup repair, backup key, restore,
 ledger head, ledger key, ledger proof, ledger consistency,
 ledger verify, ledger verify-conflict, ledger export, ledger watch, ledger timestamp, notary init,
 witness init, witness serve, witness list, witness suspects,

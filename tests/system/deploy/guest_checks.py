@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import re
+from pathlib import Path
 
 import pyotp
 
 from axis.operations.doctor.checks import CHECKS
+from tests.support.backup_site import find_secrets
 from tests.system.deploy.systemd_guest import Guest
 from tests.system.manual.pages import follow
 
@@ -53,6 +56,19 @@ def check_console_login(guest: Guest, output: str) -> None:
         form = f"form={token}&name={name}&password={password}&code={pyotp.TOTP(secret).now()}"
         guest.follow(f"{curl} -d '{form}' {URL}/console/signin\n")
         assert guest.follow(f"{curl} -w '%{{http_code}}' {URL}/console/account\n") == "200"
+
+
+def find_secrets_in_backup(guest: Guest, output: str) -> list[Path]:
+    """Search the share for the machine's keys and passwords, and for those that were printed."""
+    keys = [*guest.root.glob("var/lib/axis/*.key"), guest.root / "etc/axis/tls/key.pem"]
+    passwords = re.findall(r"//axis:(\w+)@", (guest.root / "etc/axis/axis.toml").read_text())
+    passwords += re.findall(r" (\S{4}(?:-\S{4}){4}) *\n.* [A-Z2-7]{32}\s", output)
+    seeds = re.findall(r" ([A-Z2-7]{32})\s", output)
+    tokens = re.findall(r"axt_[0-9a-f]{16}_(\S{43})", output)
+    assert (len(keys), len(passwords), len(seeds), len(tokens)) == (5, 4, 2, 1)
+    secrets = [*map(Path.read_bytes, keys), *map(base64.b32decode, seeds)]
+    secrets += map(str.encode, passwords + seeds + tokens)
+    return find_secrets(guest.root / "srv/backup", secrets)
 
 
 def onboard(guest: Guest) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -16,6 +17,7 @@ from tests.system.deploy.guest_checks import (
     check_console_login,
     check_delivery_through_nginx,
     check_health,
+    find_secrets_in_backup,
     list_administrators,
     send_document,
 )
@@ -158,10 +160,14 @@ def test_an_installation_of_the_first_release_is_adopted_with_documents_under_wa
 
 def test_the_database_is_restored_and_then_a_lost_machine_is_replaced(packages):
     with boot_guest(packages=packages) as lost:
-        install(lost)
-        follow(lost, "onboard.md")
+        output = install(lost)
+        (key,) = set(re.findall(r"AGE-SECRET\S+", output))
+        lost.follow("if grep -rl AGE-SECRET /etc/axis /var/lib/axis; then false; fi\n")
+        check_console_login(lost, output)
+        output += follow(lost, "onboard.md")
         follow(lost, "backup.md", answers="|| [ $? = 1 ]")
         check_health(lost, ["axis"])
+        assert find_secrets_in_backup(lost, output) == []
         lost.follow("cp -a /etc/axis/tls /srv/safe\n")
         follow(lost, "disaster.md", "Simulate a failure")
         lost.cut_power()
@@ -173,6 +179,8 @@ def test_the_database_is_restored_and_then_a_lost_machine_is_replaced(packages):
             new.follow("useradd --system truc\n")
             new.follow("chown -R truc: /srv/truc\nchown -R axis /srv/axis\n")
             assert "setup.backup-exists" in new.follow(f"axis setup {ANSWERS} || true\n")
+            assert "backup.key-needed" in new.follow("axis restore /srv/backup --yes || true\n")
+            (new.root / "media/recovery.key").write_text(key)
             answers = "--certificate /srv/safe/chain.pem --key /srv/safe/key.pem --admins hoa,nam"
             assert "setup.stopped" in follow(new, "disaster.md", r"2\.", answers=answers)
             new.follow(AS_HOA)
@@ -182,6 +190,7 @@ def test_the_database_is_restored_and_then_a_lost_machine_is_replaced(packages):
             follow(new, "disaster.md", r"5\.")
             check_delivery_through_nginx(new, "7823")
             check_health(new, ["axis"])
+            new.follow("axis backup verify --recovery-key /media/recovery.key\n")
 
 
 def test_setup_asks_refuses_and_continues_after_power_failures(packages):
@@ -206,7 +215,9 @@ def test_setup_asks_refuses_and_continues_after_power_failures(packages):
             guest.follow(f"timeout 400 sh -c 'until {moment}; do sleep 0.1; done'\n")
             guest.cut_power()
             guest.boot()
-        check_console_login(guest, guest.follow("axis setup\n"))
+        check_console_login(guest, output := guest.follow("axis setup\n"))
+        (guest.root / "media/recovery.key").write_text(re.findall(r"AGE-SECRET\S+", output)[0])
+        guest.follow("axis backup verify --recovery-key /media/recovery.key\n")
         assert list_administrators(guest) == {"hoa", "nam"}
         check_health(guest, ["axis"])
         assert "setup.conflict" in guest.follow("axis setup --host other.example.vn || true\n")

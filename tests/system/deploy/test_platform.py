@@ -16,11 +16,12 @@ from tests.system.deploy.debian_root import CACHE, SUITES
 from tests.system.deploy.guest_checks import (
     check_delivery_through_nginx,
     check_health,
+    find_secrets_in_backup,
     send_document,
 )
 from tests.system.deploy.systemd_guest import Guest, boot_guest
 from tests.system.deploy.systemd_root import build_package, export_revision
-from tests.system.manual.pages import PAGES, blocks, follow
+from tests.system.manual.pages import PAGES, blocks, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(5400)
 
@@ -48,9 +49,10 @@ def packages() -> Iterator[Path]:
         yield folder
 
 
-def install(guest: Guest, folder: str) -> None:
-    guest.follow(f"apt-get install {folder}/*.deb\naxis setup {ANSWERS}\n")
+def install(guest: Guest, folder: str) -> str:
+    output = guest.follow(f"apt-get install {folder}/*.deb\naxis setup {ANSWERS}\n")
     guest.follow("cd /srv/axis; export SUDO_UID=$(id -u hoa)\n")
+    return output
 
 
 def list_public_ports(guest: Guest) -> set[int]:
@@ -183,6 +185,29 @@ def test_the_last_release_moves_to_debian_13_with_documents_under_way(packages):
         rename_machine(guest)  # RabbitMQ still runs under its former name
         check_package_upgrade(guest)
         check_debian_upgrade(guest)
+
+
+def test_a_backup_of_the_last_release_is_restored_and_then_encrypted(packages):
+    with boot_guest(packages=packages) as lost:
+        output = install(lost, "/mnt/packages/old")
+        output += follow(lost, packages / "old/docs/operate/onboard.md")
+        lost.follow("axis backup files\n")
+        lost.cut_power()
+        assert find_secrets_in_backup(lost, output)
+        with boot_guest(packages=packages) as new:
+            subprocess.run(["cp", "-a", lost.root / "srv/backup", new.root / "srv"], check=True)
+            new.follow("apt-get install /mnt/packages/*.deb\nsystemctl stop 'postgresql@*'\n")
+            new.follow(f"axis restore /srv/backup --yes\naxis setup {ANSWERS} || [ $? = 3 ]\n")
+            new.follow("cd /srv/axis; export SUDO_UID=$(id -u hoa)\n")
+            resume_ledger(new, "$(id -u nam)")
+            new.follow(f"{SETUP}axis audit consistency\naxis ledger verify\n")
+            assert "receipt confirmed" in new.follow("axis trace 7816/VPCP-TTĐT\n")
+            assert "doctor.backup-unencrypted" in new.follow("axis doctor --only backup\n")
+            new.follow("axis backup key --yes --output /media/recovery.key\n")
+            new.follow("systemctl start axis-backup-files axis-backup axis-backup-verify\n")
+            new.follow("axis backup verify --recovery-key /media/recovery.key\n")
+            check_health(new, ["axis"])
+            assert find_secrets_in_backup(new, output) == []
 
 
 @pytest.mark.parametrize("suite", SUITES)

@@ -128,6 +128,7 @@ class Machine:
             ("/opt/axis-next/bin/axis ", f"{self.root}/bin/axis-next "),
             ("/etc/axis", f"{self.root}/etc"),
             ("/var/lib/axis", f"{self.root}/lib"),
+            ("/media/recovery.key", f"{self.root}/recovery.key"),
             ("/srv/backup", f"{self.root}/backup"),
             ("/srv/truc", f"{self.root}/truc"),
             *self.ports.items(),

@@ -16,6 +16,7 @@ def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: M
     follow(machine, "from-source.md", r"\d")
     follow(machine, "onboard.md")
     assert "receipt confirmed" in machine.follow("axis trace 7816/VPCP-TTĐT\n")
+    machine.follow("axis backup key --yes --output /media/recovery.key\n")
     follow(machine, "backup.md")
     follow(machine, "from-source.md", "Restore")
     follow(machine, "from-source.md", r"7\.")
