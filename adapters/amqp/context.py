@@ -22,8 +22,9 @@ from axis.services.deliveries.mailbox_batch import (
     apply_step_requests,
     find_delivery_bodies,
 )
-from axis.services.installation.resources import open_body_store, open_checked_database, open_sealer
+from axis.services.installation.resources import check_database, open_body_store, open_sealer
 from axis.services.ledger.receipts import ReceiptSource
+from axis.services.recovery.revocations import open_watched_database
 from axis.settings import Settings
 
 if TYPE_CHECKING:
@@ -85,7 +86,8 @@ def open_hub_context(settings: Settings, *, watch: MessageObserver = ignore_mess
         AxisError: ``store.unsafe``: a commit could be lost.
         AxisError: ``ledger.key-unreadable``: the salt key cannot be read.
     """
-    engine = open_checked_database(settings, pool_size=THREAD_POOL_SIZE)
+    engine = open_watched_database(settings, pool_size=THREAD_POOL_SIZE)
+    check_database(engine)
     return HubContext(
         settings=settings,
         engine=engine,

@@ -55,6 +55,7 @@ _TITLES: Final = {
     "notary rotate": ("Thay khóa ký sổ cái", "Replace the ledger's signing key"),
     "recovery resume": ("Hoạt động lại sau khôi phục", "Resume service after a restore"),
     "recovery dismiss": ("Gỡ bỏ tạm dừng do bản sao gây ra", "Dismiss a stop that a copy caused"),
+    "recovery reapply": ("Thu hồi lại quyền sau khôi phục", "Revoke access again after a restore"),
     "recovery close": ("Đóng mục cần xử lý sau khôi phục", "Close recovery entries"),
     "admin add": ("Cấp thêm quyền", "Grant roles"),
     "admin approve": ("Phê duyệt yêu cầu", "Approve a request"),

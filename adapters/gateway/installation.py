@@ -59,7 +59,7 @@ from axis.services.deliveries.mailbox_batch import (
 )
 from axis.services.installation.cache import CACHE_TTL_S
 from axis.services.installation.key_files import read_key_file
-from axis.services.installation.resources import open_body_store, open_checked_database, open_sealer
+from axis.services.installation.resources import check_database, open_body_store, open_sealer
 from axis.services.ledger.receipts import (
     ReceiptPage,
     ReceiptSource,
@@ -78,6 +78,7 @@ from axis.services.packages.results import (
     load_verdicts,
 )
 from axis.services.packages.waiting import record_pending_packages
+from axis.services.recovery.revocations import open_watched_database
 from axis.settings import Settings
 from axis.trust.attachments import AttachmentReport, are_final
 
@@ -566,7 +567,8 @@ def open_gateway_services(settings: Settings) -> GatewayServices:
         AxisError: ``store.unsafe``: a commit could be lost.
         AxisError: ``ledger.key-unreadable``: the salt key is missing.
     """
-    engine = open_checked_database(settings, pool_size=THREAD_POOL_SIZE)
+    engine = open_watched_database(settings, pool_size=THREAD_POOL_SIZE)
+    check_database(engine)
     installation = GatewayServices(settings, engine)
     assert installation.sealer  # noqa: S101  read now, so that a missing key is told at the start
     return installation

@@ -30,7 +30,10 @@ from axis.errors import AxisError, describe_io_error
 from axis.formats.decoding import read_text
 from axis.ledger.entry import EntrySealer
 from axis.ledger.errors import NotaryBusyError
-from axis.services.installation.resources import open_body_store, open_database, open_sealer
+from axis.services.installation.resources import (
+    open_body_store,
+    open_sealer,
+)
 from axis.services.ledger.signing import get_log_origin
 from axis.services.packages.intake_connection import IntakeConnection, PackageSubmitter
 from axis.services.peers.links import (
@@ -40,6 +43,7 @@ from axis.services.peers.links import (
     record_link_status,
 )
 from axis.services.peers.vxp_held import HeldItem, record_refusal
+from axis.services.recovery.revocations import open_watched_database
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
 
@@ -325,7 +329,7 @@ def _strip_link_state(peer: PeerRecord) -> PeerRecord:
 
 def run_peer_links(settings: Settings) -> None:
     """Maintain the peer links until the process receives SIGTERM or SIGINT."""
-    engine = open_database(settings.database_url)
+    engine = open_watched_database(settings)
     try:
         run_until_signal(PeerLinkManager(engine, settings, open_sealer(settings)).run)
     finally:

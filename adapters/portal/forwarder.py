@@ -40,7 +40,11 @@ from axis.services.deliveries.dossier_calls import (
 )
 from axis.services.deliveries.mailbox import confirm_delivery, fetch_delivery, refuse_delivery
 from axis.services.installation.alarms import clear_alarm, raise_alarm
-from axis.services.installation.resources import open_body_store, open_database, open_sealer
+from axis.services.installation.resources import (
+    open_body_store,
+    open_sealer,
+)
+from axis.services.recovery.revocations import open_watched_database
 from axis.services.systems.registry import resolve_system_id
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
@@ -428,7 +432,7 @@ class _StalledCalls:
 
 def run_portal_forwarder(settings: Settings) -> None:
     """Forward calls until the process receives SIGTERM or SIGINT."""
-    engine = open_database(settings.database_url)
+    engine = open_watched_database(settings)
     try:
         run_until_signal(PortalForwarder(engine, settings).run)
     finally:

@@ -15,11 +15,13 @@ from axis.commands.support.output import (
     print_json_object,
     print_line,
     print_message,
+    print_paragraph,
     print_refusal,
+    print_rows,
     print_table,
 )
 from axis.commands.support.session import CommandSession
-from axis.errors import AxisError
+from axis.errors import AxisError, Lang
 
 
 def _require_reason(context: click.Context, _option: click.Parameter, why: str) -> str:
@@ -38,9 +40,16 @@ _reason_option = click.option(
 
 @click.command
 @click.option("--all", "with_closed", is_flag=True, help="Also list the closed entries.")
+@click.option(
+    "--credentials",
+    is_flag=True,
+    help="List all credentials that are valid or were revoked again, instead of the entries.",
+)
 @json_option
 @click.pass_context
-def status(context: click.Context, with_closed: bool, as_json: bool) -> None:
+def status(
+    context: click.Context, with_closed: bool, as_json: bool, credentials: bool = False
+) -> None:
     """Show whether the axis is stopped, the gaps, and what is still missing.
 
     The exit code is 1 if the axis is stopped or an entry is open.
@@ -49,9 +58,15 @@ def status(context: click.Context, with_closed: bool, as_json: bool) -> None:
     Examples:
       axis recovery status
       axis recovery status --all --json
+      axis recovery status --credentials --json
     """
     from axis.services.ledger.gaps import list_gaps
     from axis.services.ledger.rollback import find_rollback
+    from axis.services.recovery.credentials import (
+        list_reapplied,
+        review_credentials,
+        summarize_credentials,
+    )
     from axis.services.recovery.items import list_items
 
     session: CommandSession = context.obj
@@ -61,7 +76,17 @@ def status(context: click.Context, with_closed: bool, as_json: bool) -> None:
     for gap in gaps.values():
         print_gap(gap)
     items = list_items(session.engine, session.settings, with_closed=with_closed)
-    if as_json:
+    engine, settings = session.engine, session.settings
+    if stop or credentials:
+        rows = review_credentials(engine, settings, datetime.now(UTC), with_closed=with_closed)
+    else:
+        rows = list_reapplied(engine, with_closed=with_closed)
+    for line in () if credentials else summarize_credentials(rows, settings, session.lang):
+        print_paragraph(line, err=True)
+    if credentials:
+        columns = "state", "kind", "name", "command"
+        print_rows((row._asdict() for row in rows), as_json=as_json, columns=columns)
+    elif as_json:
         for item in items:
             period = gaps.get(item.log or 0)
             times = {"since": period and period.since, "until": period and period.until}
@@ -93,6 +118,13 @@ def _describe_gap(context: click.Context) -> dict[str, list[str]]:
     return {"stop": identify_stop(context.obj.engine, context.obj.settings, datetime.now(UTC))}
 
 
+def _summarize_credentials(context: click.Context, lang: Lang) -> list[str]:
+    from axis.services.recovery.credentials import review_credentials, summarize_credentials
+
+    rows = review_credentials(context.obj.engine, context.obj.settings, datetime.now(UTC))
+    return summarize_credentials(rows, context.obj.settings, lang)
+
+
 def _describe_dismissal(context: click.Context) -> dict[str, list[str]]:
     from axis.services.recovery.dismissal import plan_dismissal
 
@@ -100,7 +132,7 @@ def _describe_dismissal(context: click.Context) -> dict[str, list[str]]:
 
 
 @click.command
-@bind_approval(_describe_gap)
+@bind_approval(_describe_gap, _summarize_credentials)
 @click.option(
     "--from",
     "since",
@@ -131,13 +163,15 @@ def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> N
     if start and start > datetime.now(UTC):
         raise click.UsageError(translate("--from must not be in the future"))
     gap = plan_gap(engine, settings, since=start, now=datetime.now(UTC))
+    for line in _summarize_credentials(click.get_current_context(), session.lang):
+        print_paragraph(line, err=True)
     if yes:
         resume_service(engine, settings, gap, who=get_os_account())
         record_lost_content(engine, settings, intact=RECENT_PACKAGES)
     print_gap(gap)
     print_message(
-        "administrative changes of this period are lost too; revoke its tokens and certificates "
-        "again, and repeat its enrollments and its changes to offices, systems, roles and holds"
+        "other administrative changes of this period are lost; issue its credentials and roles "
+        "again, and repeat its enrollments and its changes to offices, systems and holds"
     )
     if yes:
         try:

@@ -113,8 +113,8 @@ def restore(
             "`axis recovery resume --yes --why REASON`"
         )
         print_message(
-            "- repeat the administrative changes of the lost period, such as revoked tokens, "
-            "certificates and roles, because they are lost too"
+            "- before that, check `axis recovery status`, which lists the revocations that were "
+            "kept and the credentials that are valid"
         )
     print_message("- run `axis requeue --yes --why REASON`")
     if drill:

@@ -29,6 +29,13 @@ def select_records(connection: sa.Connection, prefix: str) -> dict[str, dict[str
     return {row.name: row.value for row in connection.execute(query)}
 
 
+def select_record_names(connection: sa.Connection, prefix: str) -> set[str]:
+    """Return the names that start with a prefix, without that prefix."""
+    name = INSTALLATION_RECORD.c.name
+    found = connection.scalars(sa.select(name).where(name.startswith(prefix)))
+    return {each.removeprefix(prefix) for each in found}
+
+
 def delete_record(connection: sa.Connection, name: str) -> None:
     """Delete a record if it exists."""
     connection.execute(sa.delete(INSTALLATION_RECORD).where(INSTALLATION_RECORD.c.name == name))

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
     from axis.commands.support.session import CommandSession
     from axis.delivery.values import Package
+    from axis.errors import Lang
     from axis.services.accounts.access_log import DocumentAccess
     from axis.services.accounts.admin_actions import AdminCommand
     from axis.trust.roles import AdminRole
@@ -44,11 +45,15 @@ _WHY_OPTION_HELP = "Reason for the action, which is recorded in the ledger."
 
 def bind_approval(
     describe: Callable[[click.Context], Mapping[str, Any]],
+    explain: Callable[[click.Context, Lang], list[str]] | None = None,
 ) -> Callable[[Callable[..., None]], Callable[..., None]]:
-    """Add the state that a command acts on to its arguments, so that an approval covers it."""
+    """Add the state that a command acts on to its arguments, so that an approval covers it.
+
+    ``explain`` returns further sentences for the approver, to which the approval is not bound.
+    """
 
     def decorate(callback: Callable[..., None]) -> Callable[..., None]:
-        vars(callback)["describe_state"] = describe
+        vars(callback).update(describe_state=describe, explain_state=explain)
         return callback
 
     return decorate
@@ -67,6 +72,9 @@ def with_authorization(command: click.Command, words: str, role: AdminRole) -> c
         if describe := getattr(command.callback, "describe_state", None):
             _authorize_action(context.obj, order, only_shows=True)
             order = replace(order, arguments={**order.arguments, **describe(context)})
+        if explain := getattr(command.callback, "explain_state", None):
+            for lang, preview in (order.preview or {}).items():
+                preview["effect"] = explain(context, lang)
         return _authorize_action(context.obj, order, only_shows=_is_dry_run(context.params))
 
     return _wrap_with_why_option(command, answer)

@@ -93,9 +93,9 @@ class CommandSession:
     @cached_property
     def engine(self) -> Engine:
         """The database engine, opened on first use and closed when the command ends."""
-        from axis.services.installation.resources import open_database
+        from axis.services.recovery.revocations import open_watched_database
 
-        return open_database(self.settings.database_url)
+        return open_watched_database(self.settings)
 
     @cached_property
     def resolver(self) -> SelectionResolver:

@@ -32,6 +32,7 @@ from axis.operations.backup.versions import (
 from axis.operations.doctor.machine import list_secret_files
 from axis.services.installation.key_files import read_signer
 from axis.services.ledger.signing import get_signer_state_folder
+from axis.services.recovery.revocations import RECORD_FOLDER, copy_record
 from axis.settings import RUNNING_SETTINGS_FILE
 from axis.store.bodies.disk import INCOMING_FOLDER, UPLOADS_FOLDER
 from axis.structs import prepare_struct_type
@@ -160,6 +161,7 @@ def back_up_files(
         if writer.recipient:
             _encrypt_earlier_versions(backup, writer)
         back_up_ledger(backup, _find_ledger_key(backup), since)
+        copy_record(settings.path(RECORD_FOLDER), backup.files / RECORD_FOLDER, is_full=is_full)
         if not settings.bodies.url:
             _copy_new_files(settings.path(settings.bodies.path), backup.content, since)
         # After a crash before this line, the next run looks at the same folders again.
@@ -204,6 +206,7 @@ def restore_files(backup: BackupFolder, locate: Callable[[str], Path]) -> None:
         backup.install_file(target, content)
     tiles = locate(get_backup_name(backup, settings.path(settings.notary.tiles)))
     _copy_ledger(backup.files / "ledger", tiles, 0, _find_ledger_key(backup))
+    copy_record(backup.files / RECORD_FOLDER, locate(f"home/{RECORD_FOLDER}"))
 
 
 def restore_checkpoints(backup: BackupFolder) -> bool:
@@ -238,7 +241,7 @@ def copy_file(source: Path, target: Path, *, owner: int = -1) -> None:
 def _iter_single_files(backup: BackupFolder, config: Path | None) -> Iterator[Path]:
     """Yield the files of the home, those that settings name, and secrets beside the settings."""
     settings, trust = backup.settings, backup.settings.trust
-    skipped = {backup.path, get_signer_state_folder(settings)}
+    skipped = {backup.path, get_signer_state_folder(settings), settings.path(RECORD_FOLDER)}
     skipped |= {
         *map(settings.path, (*_TRANSIENT_NAMES, settings.bodies.path, settings.notary.tiles))
     }

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import datetime
 
 import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.services.accounts.os_account import has_os_account
-from axis.store.administrators import ApprovalRequest, list_account_roles
+from axis.store.administrators import ApprovalRequest, list_account_roles, save_account_roles
 from axis.store.console import find_account, select_accounts
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role, list_console_roles
 
@@ -93,9 +94,23 @@ def list_national_administrators(connection: sa.Connection) -> list[str]:
         f"{CONSOLE_PREFIX}{record.name}"
         for record in select_accounts(connection)
         if record.office_id is None and record.kind == "registrar"
+        if record.password is None or record.totp is not None  # a restore may have disabled it
     ]
     accounts = (*filter(has_os_account, roles), *in_console)
     return [key for key in accounts if roles and has_role(roles, key, AdminRole.ADMINISTRATOR)]
+
+
+def appoint_root_if_needed(connection: sa.Connection, *, by: str, now: datetime) -> list[str]:
+    """Make root an administrator if the server has none, and return the appointed accounts.
+
+    Root controls the database anyway. Without any role, every account could run every command.
+    """
+    roles, role = list_account_roles(connection), AdminRole.ADMINISTRATOR
+    names = [key for key in roles if role in roles[key] and not key.startswith(CONSOLE_PREFIX)]
+    if any(has_os_account(name) or not find_account(connection, name) for name in names):
+        return []
+    save_account_roles(connection, "root", {*roles.get("root", ()), role}, by=by, now=now)
+    return ["root"]
 
 
 @contextmanager

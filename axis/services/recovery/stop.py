@@ -29,6 +29,7 @@ from axis.services.ledger.rollback import (
 )
 from axis.services.ledger.signing import get_log_origin, load_named_signer
 from axis.services.recovery.items import RECENT_PACKAGES, make_item, record_lost_content
+from axis.services.recovery.revocations import synchronize_record
 from axis.settings import Settings
 from axis.store.administrators import AdminAction, select_admin_actions
 from axis.store.checkpoints import (
@@ -39,6 +40,7 @@ from axis.store.checkpoints import (
 )
 from axis.store.directory import load_latest_directory
 from axis.store.engine import open_read_connection, transaction
+from axis.store.grants import end_sessions_and_requests
 from axis.store.ledger import (
     claim_notary_role,
     find_latest_log,
@@ -65,7 +67,11 @@ def record_restore(
     """Compare a restored database with all known checkpoints, and return whether it is stopped.
 
     A gap is assumed unless ``is_proven`` says that this machine's checkpoint files are current.
+    Recorded revocations are applied again, and all sessions and open requests end.
     """
+    synchronize_record(engine, settings)
+    with transaction(engine) as connection:
+        end_sessions_and_requests(connection, now)
     if not is_proven:
         with transaction(engine) as connection:
             log = find_latest_log(connection) or now.year

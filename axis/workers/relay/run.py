@@ -10,8 +10,9 @@ from typing import Final
 from axis.delivery.admission.policy import parse_policy
 from axis.envelope.limits import PackageLimits
 from axis.services.certificates.trust_source import open_trust_folder
-from axis.services.installation.resources import open_body_store, open_checked_database, open_sealer
+from axis.services.installation.resources import check_database, open_body_store, open_sealer
 from axis.services.packages.reference_data import ReferenceDataCache
+from axis.services.recovery.revocations import open_watched_database
 from axis.settings import Settings
 from axis.workers.memory import keep_freed_buffers
 from axis.workers.process import run_until_signal
@@ -34,7 +35,8 @@ def create_relay_worker(
         AxisError: ``store.unsafe``: the database could lose a commit.
         AxisError: ``ledger.key-unreadable``: the salt key is missing.
     """
-    engine = open_checked_database(settings)
+    engine = open_watched_database(settings)
+    check_database(engine)
     limits = PackageLimits(package_bytes=settings.limits.package_bytes)
     return RelayWorker(
         settings=settings,

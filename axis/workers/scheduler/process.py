@@ -42,9 +42,10 @@ from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.installation.system_clock import TOLERANCE, find_certain_time, find_clock_ahead
 from axis.services.packages.pending import PARKED_CHECK_ROUNDS, PackageResubmitter
 from axis.services.packages.signxml_checks import SignxmlChecker
+from axis.services.recovery.revocations import open_watched_database, synchronize_record
 from axis.services.systems.connection_checks import send_due_checks
 from axis.settings import Settings
-from axis.store.engine import open_engine, transaction, use_local_commits
+from axis.store.engine import transaction, use_local_commits
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.lock import hold_role_lock
 from axis.store.systems import list_queued_systems
@@ -176,11 +177,13 @@ class SchedulerProcess:
         retry_lists = partial(asyncio.to_thread, upkeep.retry_revocation_lists)
         index_and_count = partial(self._run_unless_ahead, follower.run_round)
         log_actions = partial(asyncio.to_thread, log_admin_actions, self._engine)
+        save_revocations = partial(asyncio.to_thread, synchronize_record, self._engine, settings)
         signxml_s = settings.trust.signxml_every_s
         repeat = partial(run_periodically, self._engine, self._clock)
         works = [
             repeat("CRL", retry_lists, every_s=OCSP_EVERY_S),
             repeat("action log", log_actions, every_s=5),
+            repeat("record of revocations", save_revocations, every_s=60),
             repeat("evidence records", renew_records, every_s=3600),
             repeat("upkeep", maintain, every_s=settings.trust.fetch_every_s),
             repeat(
@@ -304,5 +307,5 @@ class SchedulerProcess:
 
 def run_scheduler(settings: Settings) -> None:
     """Run the scheduler in this process until SIGTERM or SIGINT."""
-    clock = SchedulerProcess(open_engine(settings.database_url), settings, open_sealer(settings))
+    clock = SchedulerProcess(open_watched_database(settings), settings, open_sealer(settings))
     run_until_signal(clock.run)

@@ -33,6 +33,7 @@ from axis.delivery.values import ListedDelivery
 from axis.errors import AxisError
 from axis.metrics import increment_counter
 from axis.services.deliveries.notification import build_retry_policy, generate_jitter
+from axis.services.recovery.revocations import open_watched_database
 from axis.services.systems.webhooks.keys import read_webhook_key
 from axis.services.systems.webhooks.notice import (
     WebhookNotification,
@@ -41,7 +42,7 @@ from axis.services.systems.webhooks.notice import (
 )
 from axis.services.systems.webhooks.transport import WebhookClient
 from axis.settings import Settings
-from axis.store.engine import open_engine, transaction
+from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.webhooks import (
     WebhookRecord,
@@ -293,7 +294,7 @@ def run_webhook_sender(settings: Settings) -> None:
         AxisError: ``ledger.key-unreadable``: there is no key; ``axis system webhook set`` creates
             one.
     """
-    engine = open_engine(settings.database_url)
+    engine = open_watched_database(settings)
     key = read_webhook_key(settings.path(settings.courier.key))
     run_until_signal(WebhookSender(engine, settings, key).run)
 
