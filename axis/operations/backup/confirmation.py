@@ -88,6 +88,8 @@ def write_record(backup: BackupFolder, config: Path | None) -> None:
     """Keep root's confirmation in the backup, for a machine that has lost its settings."""
     values = _list_values(backup.settings, backup.service, config, {})
     record = {name: value for name, (value, _) in values.items()}
+    if config and can_change(backup.service, config):
+        record = {"home": record["home"]} if values["home"][1]() else {}
     record |= {"account": backup.service.pw_name, "settings": str(config or "")}
     path = backup.path / _RECORD
     if not can_replace(backup.service, path) and record != read_record(backup.path, backup.service):
@@ -118,10 +120,6 @@ def _list_values(
     options = [f"{name}={value}" for name, all_ in url.normalized_query.items() for value in all_]
     host, port = url.host or "", str(url.port or 5432)
 
-    def is_own_home() -> bool:
-        is_standard = (service.pw_name, home) == (ACCOUNT, HOME)
-        return is_standard or find_owner(home) == service
-
     def is_known_server() -> bool:
         if (host, port) == (connection.get("PGHOST"), connection.get("PGPORT", "5432")):
             return True
@@ -143,7 +141,7 @@ def _list_values(
             return all(is_secret_name(path) or os.access(path, os.R_OK) for path in beside)
 
     return {
-        "home": (str(home), is_own_home),
+        "home": (str(home), lambda: _is_own_home(home, service)),
         "[backup] path": (
             settings.backup.path and str(backup),
             lambda: _is_own_backup(backup, service, is_sqlite=is_sqlite),
@@ -163,10 +161,16 @@ def _list_values(
     }
 
 
+def _is_own_home(home: Path, service: pwd.struct_passwd) -> bool:
+    """Return whether a home is the service's for good. Its owner tells root whom to act as."""
+    is_standard = (service.pw_name, home) == (ACCOUNT, HOME)
+    return is_standard or (find_owner(home) == service and not can_replace(service, home))
+
+
 def _is_own_backup(path: Path, service: pwd.struct_passwd, *, is_sqlite: bool) -> bool:
     """Return whether a folder is the service's, has its backup, or is an empty place for one."""
     if can_replace(service, path / "files"):
-        return True
+        return ".." not in path.parts
     with suppress(OSError, KeyError), act_as(service):
         if not (path / "files").exists():
             is_system = any(map(path.resolve().is_relative_to, (*SYSTEM_FOLDERS, "/var/lib")))

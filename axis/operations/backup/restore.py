@@ -207,7 +207,10 @@ def _require_confirmed(
         confirmed={*record.items(), *given, ("[backup] path", "/srv/backup")},
         code="backup.unconfirmed",
     )
-    require(backup.settings, unused=("[backup] path", "[amqp] account", "[database] server"))
+    unused = ["home"] if can_replace(backup.service, backup.settings.path("")) else []
+    require(
+        backup.settings, unused=[*unused, "[backup] path", "[amqp] account", "[database] server"]
+    )
     if content and not can_replace(backup.service, config):  # root is going to own the file
         require(confirmation.parse_file_values(content, config))
 

@@ -87,9 +87,11 @@ def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
         known = read_share_record(settings)
         status = probe_folder(folder := Path(known.path), known.mount)
     if backup := None if status.problem else BackupFolder(folder, settings, service=service):
-        if is_root() and config and can_change(service, config):
-            _require_confirmed(backup, config)
-        elif is_root():
+        if not service.pw_uid and backup.files.exists() and (uid := backup.files.lstat().st_uid):
+            raise AxisError("backup.home-owner", path=str(settings.path("")), got=uid)
+        if is_root():
+            if config and can_change(service, config):
+                _require_confirmed(backup, config)
             write_record(backup, config)
         create_private_folder(backup.files, service)
     record = replace(known, problem=status.problem, mount=status.mount or known.mount)
@@ -103,7 +105,7 @@ def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
 
 
 def _require_confirmed(backup: BackupFolder, config: Path) -> None:
-    unused, settings = ["[amqp] account", "files"], backup.settings
+    unused, settings = ["home", "[amqp] account", "files"], backup.settings
     # Root's variables choose the server. Without a password, root's would be sent to the URL's.
     is_chosen = "PGSERVICE" in os.environ or os.environ.get("PGHOST", "::1") not in LOOPBACK
     if is_chosen and urlsplit(settings.database_url).password:

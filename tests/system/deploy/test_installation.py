@@ -22,7 +22,7 @@ from tests.system.deploy.guest_checks import (
     send_document,
 )
 from tests.system.deploy.systemd_guest import SOURCE, Guest, boot_guest
-from tests.system.deploy.systemd_root import build_next_package, build_package
+from tests.system.deploy.systemd_root import build_next_package, build_package, export_revision
 from tests.system.manual.pages import PAGES, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(3600)  # the first run also builds the Debian systems
@@ -156,6 +156,33 @@ def test_an_installation_of_the_first_release_is_adopted_with_documents_under_wa
         assert "12/BC-UBND" in guest.follow("axis inbox vpcp\n")
         guest.follow(f"axis receipt verify receipts/* --key '{key}'\n")
         guest.follow("axis audit consistency\naxis ledger verify\n")
+
+
+def test_an_upgrade_takes_the_settings_from_the_service_unless_they_direct_root(packages):
+    export_revision("21511fd", source := packages / "previous/source")
+    build_package(source, source.parent, "0")
+    config, upgrade = "/etc/axis/axis.toml", "apt-get install /mnt/packages/*.deb"
+    with boot_guest(packages=packages) as guest:
+        guest.follow(f"apt-get install /mnt/packages/previous/*.deb\naxis setup {ANSWERS}\n")
+        guest.follow(f"cp {config} /root/good\nmkdir /etc/files\n")
+        guest.follow("systemctl stop 'axis-backup*'\n")
+        guest.follow(f"sed 's|/srv/backup|/etc|' /root/good | sudo -u axis tee {config} | wc -l\n")
+        assert "settings.unconfirmed" in guest.follow(f"if {upgrade}; then false; fi\n")
+        guest.follow(f"cat /root/good > {config}\n")
+        record = json.dumps({"path": "/srv/backup", "mount": "/\nExecStartPre=+/bin/touch /etc/x"})
+        (share := guest.root / "var/lib/axis/.backup-share").write_text(record)
+        guest.follow("systemctl stop axis-wal\ndpkg --configure -a\n")
+        share.unlink()
+        assert "/etc/x" not in guest.follow("systemctl cat axis-wal\n")
+        guest.follow("ls /var/backups/axis/*Z/axis.dump\n")
+        owners = guest.follow(f"stat -c %U:%G:%a {config} /etc/files\n")
+        assert owners.split() == ["root:axis:640", "root:root:755"]
+        guest.follow("axis setup || [ $? = 1 ]\n")
+        for job in ("", "-verify", "-repair"):
+            guest.follow(f"systemctl start axis-backup{job}\n")
+        check_health(guest, ["axis"])
+        guest.follow("apt-get install /mnt/packages/next/*.deb\n")
+        check_health(guest, ["axis"])
 
 
 def test_the_database_is_restored_and_then_a_lost_machine_is_replaced(packages):
