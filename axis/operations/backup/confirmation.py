@@ -23,7 +23,7 @@ from axis.errors import AxisError
 from axis.formats.forms import read_form
 from axis.ledger.tokenuri import is_token_uri, parse_token_uri
 from axis.operations.backup.folder import BackupFolder, is_secret_name, list_named_paths
-from axis.privileges import act_as, can_change, can_replace, find_owner
+from axis.privileges import act_as, can_change, can_replace, find_owner, is_root
 from axis.settings import Settings
 
 ACCOUNT: Final = "axis"
@@ -86,15 +86,30 @@ def write_settings(path: Path, content: bytes, service: pwd.struct_passwd) -> No
 
 def write_record(backup: BackupFolder, config: Path | None) -> None:
     """Keep root's confirmation in the backup, for a machine that has lost its settings."""
+    if not is_root() or can_replace(backup.service, path := backup.path / _RECORD):
+        return
+    known = read_record(backup.path, backup.service)
     values = _list_values(backup.settings, backup.service, config, {})
     record = {name: value for name, (value, _) in values.items()}
     if config and can_change(backup.service, config):
         record = {"home": record["home"]} if values["home"][1]() else {}
+    elif config:
+        record["modified"] = str(config.stat().st_mtime)
     record |= {"account": backup.service.pw_name, "settings": str(config or "")}
-    path = backup.path / _RECORD
-    if not can_replace(backup.service, path) and record != read_record(backup.path, backup.service):
+    record["data"] = _find_data_folder(backup) or known.get("data", "")
+    if record != known:
         with suppress(OSError):  # without the record, a restore asks for the confirmation
             write_durably(path, json.dumps(record).encode(), mode=0o600)
+
+
+def _find_data_folder(backup: BackupFolder) -> str:
+    """Return the folder that the newest generation names, if it is really PostgreSQL's."""
+    with suppress(OSError, ValueError):
+        with act_as(backup.database_account):
+            data = max(backup.base.glob("[0-9]*Z/data-folder")).read_text()
+        if data and not backup.sqlite and find_owner(Path(data)) == backup.database_account:
+            return data
+    return ""
 
 
 def read_record(folder: Path, writer: pwd.struct_passwd) -> dict[str, str]:

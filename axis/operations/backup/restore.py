@@ -124,15 +124,8 @@ def plan_restore(
         target = backup.sqlite or data or (candidates[-1] / "data-folder").read_text()
         is_closed = not name and backup.find_wal(candidates[-1]) != backup.wal
         has_later_wal = is_closed and bool(list_segments(backup.wal))
-    is_named, data = data is not None, Path(os.path.realpath(target))
-    is_other_folder = any(data.glob("*")) and not (data / "PG_VERSION").exists()
-    if not target or data.is_mount() or is_other_folder:
-        raise AxisError("backup.data-folder", path=str(target or "–"))
-    backup.require_separate(Path(target))
-    if must_confirm and not (
-        backup.sqlite or is_named or find_owner(data) == backup.database_account
-    ):
-        raise AxisError("backup.unconfirmed", values=f"--data-folder {str(data)!r}")
+    is_named = backup.sqlite or data or target == record.get("data")
+    data = _resolve_data(backup, target, must_confirm=must_confirm and not is_named)
     return RestorePlan(
         backup=backup,
         generation=candidates[-1],
@@ -144,6 +137,18 @@ def plan_restore(
         has_later_wal=has_later_wal,
         saved_settings=content,
     )
+
+
+def _resolve_data(backup: BackupFolder, target: Path | str, *, must_confirm: bool) -> Path:
+    """Return the database's place, if nothing else would be moved away from it."""
+    backup.require_separate(Path(target))
+    data = Path(os.path.realpath(target))
+    is_other_folder = any(data.glob("*")) and not (data / "PG_VERSION").exists()
+    if not target or data.is_mount() or is_other_folder:
+        raise AxisError("backup.data-folder", path=str(target or "–"))
+    if must_confirm and find_owner(data) != backup.database_account:
+        raise AxisError("backup.unconfirmed", values=f"--data-folder {str(data)!r}")
+    return data
 
 
 def _read_saved(
@@ -213,6 +218,11 @@ def _require_confirmed(
     )
     if content and not can_replace(backup.service, config):  # root is going to own the file
         require(confirmation.parse_file_values(content, config))
+        # The service can make any file look left over, so root must have seen a newer one.
+        is_roots = config.exists() and not can_change(backup.service, config)
+        if is_roots and config.stat().st_mtime >= float(record.get("modified", 0)):
+            newest = files.list_versions(backup.path, "config")[-1]
+            raise AxisError("backup.unconfirmed", values=f"{config} ← {str(newest)!r}")
 
 
 def _is_left_over(saved: list[Path], config: Path, read: Callable[[Path], bytes]) -> bool:

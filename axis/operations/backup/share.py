@@ -89,10 +89,10 @@ def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
     if backup := None if status.problem else BackupFolder(folder, settings, service=service):
         if not service.pw_uid and backup.files.exists() and (uid := backup.files.lstat().st_uid):
             raise AxisError("backup.home-owner", path=str(settings.path("")), got=uid)
-        if is_root():
-            if config and can_change(service, config):
-                _require_confirmed(backup, config)
-            write_record(backup, config)
+        if is_root() and config and can_change(service, config):
+            _require_confirmed(backup, config)
+        backup.config = config
+        write_record(backup, config)
         create_private_folder(backup.files, service)
     record = replace(known, problem=status.problem, mount=status.mount or known.mount)
     if record != known:
@@ -127,6 +127,7 @@ def record_outcome(backup: BackupFolder, step: str) -> Iterator[None]:
         raise
     with suppress(OSError), act_as(backup.service):
         path.unlink()
+    write_record(backup, backup.config)  # the first generation tells the data folder
 
 
 def read_failure(settings: Settings, step: str) -> dict[str, Any]:

@@ -77,7 +77,7 @@ def edit(path: Path, old: object, new: object) -> None:
     path.write_text(path.read_text().replace(str(old), str(new)))
 
 
-@pytest.mark.parametrize("step", [16, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("step", [32, pytest.param(1, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
     "trap", ["ln -s $PWD/private", "ln -s $PWD/private/note", "ln private/note", "mkfifo"]
 )
@@ -109,6 +109,15 @@ def test_no_path_in_the_settings_directs_root(site, capsys, target, is_lost):
         with watch_root(site, capsys):
             site.run("restore", site.backup, "--yes")
             site.run("backup")
+
+
+def test_a_forged_version_does_not_replace_the_settings_of_root(site):
+    shutil.chown(site.config, "root")
+    assert site.run("backup") == "ok"
+    shell(site, "rm home/salt.key; (cat etc/axis.toml; echo '# x') > backup/files/config/9Z")
+    assert site.run("restore", site.backup, "--yes") == "backup.unconfirmed"
+    os.utime(site.config, (0, 0))  # a spare machine has really kept an earlier file
+    assert site.run("restore", site.backup, "--yes") == "ok"
 
 
 def test_no_manifest_names_a_target_or_an_account(site, capsys):

@@ -168,20 +168,21 @@ def test_an_upgrade_takes_the_settings_from_the_service_unless_they_direct_root(
         guest.follow("systemctl stop 'axis-backup*'\n")
         guest.follow(f"sed 's|/srv/backup|/etc|' /root/good | sudo -u axis tee {config} | wc -l\n")
         assert "settings.unconfirmed" in guest.follow(f"if {upgrade}; then false; fi\n")
-        guest.follow(f"cat /root/good > {config}\n")
+        guest.follow(f"cat /root/good > {config}\ndpkg --configure -a\n")
         record = json.dumps({"path": "/srv/backup", "mount": "/\nExecStartPre=+/bin/touch /etc/x"})
         (share := guest.root / "var/lib/axis/.backup-share").write_text(record)
-        guest.follow("systemctl stop axis-wal\ndpkg --configure -a\n")
+        guest.follow("axis setup --upgrade\n")
         share.unlink()
         assert "/etc/x" not in guest.follow("systemctl cat axis-wal\n")
-        guest.follow("ls /var/backups/axis/*Z/axis.dump\n")
         owners = guest.follow(f"stat -c %U:%G:%a {config} /etc/files\n")
         assert owners.split() == ["root:axis:640", "root:root:755"]
-        guest.follow("axis setup || [ $? = 1 ]\n")
+        guest.follow(f"sed -i '/^.backup/a synchronous = false' {config}\n")
+        guest.follow("axis backup key --yes\naxis setup || [ $? = 1 ]\n")
         for job in ("", "-verify", "-repair"):
             guest.follow(f"systemctl start axis-backup{job}\n")
         check_health(guest, ["axis"])
-        guest.follow("apt-get install /mnt/packages/next/*.deb\n")
+        guest.follow("systemctl stop axis-wal\napt-get install /mnt/packages/next/*.deb\n")
+        guest.follow("pg_restore -f /dev/null /var/backups/axis/*Z/axis.dump\n")
         check_health(guest, ["axis"])
 
 
