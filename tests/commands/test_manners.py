@@ -100,7 +100,7 @@ def test_an_irrevocable_command_is_refused_without_a_terminal():
     command = with_confirmation(remove, "admin remove")
     refused = CliRunner().invoke(command, ["lan"], input="y\n")
     assert refused.exit_code == 2
-    assert "lan will lose all its roles" in refused.output
+    assert "lan will lose all access" in refused.output
     assert done == []
     assert CliRunner().invoke(command, ["lan", "--yes"]).exit_code == 0
     assert done == ["lan"]
@@ -124,7 +124,7 @@ def test_an_irrevocable_command_asks_for_confirmation_on_a_terminal(
     answer: str, code: int, says: str
 ):
     printed, exit_code = _on_a_terminal([sys.executable, "-c", ASKS, "lan"], answer=answer)
-    assert "lan will lose all its roles and will no longer be able to make changes." in printed
+    assert "lan will lose all access" in printed
     assert "[y/N]" in printed
     assert says in printed
     assert exit_code == code

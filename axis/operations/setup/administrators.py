@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from axis.durable import write_durably
-from axis.operations.backup.folder import act_as
 from axis.operations.setup.machine import HOME, PROGRAM, is_successful, run_program
+from axis.privileges import act_as
 from axis.services.accounts.departures import DEPARTED_FOLDER
 from axis.services.accounts.os_account import has_os_account
 from axis.services.accounts.os_groups import ADMIN_GROUP

@@ -402,8 +402,11 @@ def _review(
     own = list_console_roles(list_account_roles(connection), get_acting_console_account() or "")
     usual = {AdminRole.READER, _DEFAULT_ROLES.get(ConsoleAccountKind(kind)), *own}
     details = ", ".join([str(kind), *sorted(roles - {kind})])
+    # Otherwise, one administrator could shut out the other, and then choose the next approver.
+    held = list_console_roles(list_account_roles(connection), name)
+    implied = ("admin remove",) if action == "remove" and AdminRole.ADMINISTRATOR in held else ()
     right = RightChange(
-        commands=(f"console account {action}",),
+        commands=(f"console account {action}", *implied),
         text=_ACTION_TEXTS[action].map(lambda text: text.format(name, details)),
         key=f"{name} {details}",
         office_ids=(office_id,) if office_id else (),

@@ -10,6 +10,7 @@ from uuid import uuid4
 import pytest
 
 from axis.operations.doctor.runner import run_checks
+from axis.operations.setup import administrators as setup
 from axis.services.installation.key_files import write_key_file
 from axis.settings import DatabaseSettings, Settings
 from axis.store import administrators
@@ -136,6 +137,23 @@ def test_one_of_two_administrators_is_replaced_with_the_help_of_root(run):
     run.done("lan", "admin", "approve", request(run, "hoa", "admin", "add", "lan", "--all"))
     run.done("hoa", "admin", "add", "lan", "--all")
     assert list_warnings(run) == []
+
+
+def test_nobody_closes_the_console_account_of_an_administrator_alone(run):
+    run.done("hoa", "console", "account", "add", "nam", "--role", "registrar", "--openid")
+    require_approval(run)
+    assert request(run, "hoa", "console", "account", "remove", "nam", "--yes")
+
+
+def test_setup_does_not_ask_for_the_person_again_except_on_a_new_machine(run, monkeypatch):
+    run.done("hoa", *REMOVE)
+    members = ["hoa"]
+    monkeypatch.setattr(setup, "HOME", run.home)
+    monkeypatch.setattr(grp, "getgrnam", lambda name: grp.struct_group((name, "", 1, members)))
+    monkeypatch.setattr(pwd, "getpwnam", lambda _: pwd.getpwuid(os.getuid()))
+    assert setup.list_administrators() == {"hoa", "nam"}
+    members.clear()
+    assert setup.list_administrators() == set()
 
 
 @pytest.mark.parametrize(("issuer", "warnings"), [("hoa", 1), ("nam", 0)])
