@@ -12,7 +12,7 @@ GUESSABLE = (
     *("123456789012", "aaaabbbbcccc", "qwertyuiopasdfghjkl", "1qaz@WSX3edc$RFV", "!@#$%^&*()_+"),
     *("Password@1234", "P@ssw0rd123456!", "matkhau123456", "Mật khẩu 123456", "Vietnam@2026"),
     *("Việt Nam@2026", "anh yêu em nhiều lắm", "Độc lập - Tự do - Hạnh phúc", " " * 12),
-    *("VuThiQuyen@1990", "muongkhuong@123", "matkhau123456" * 19),
+    *("VuThiQuyen@1990", "muongkhuong@123", "matkhau123456" * 19, "a\n" * 20),
 )
 PASSPHRASES = ("con mèo đi ngủ", "another long password", "Quyên ngắm lá vàng ở Hà Nội")
 
