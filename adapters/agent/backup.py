@@ -35,7 +35,6 @@ from adapters.agent.spool import (
 from axis.durable import TEMPORARY_NAME
 from axis.errors import AxisError
 from axis.formats.forms import resolve_saved_path
-from axis.trust.password_rules import is_guessable_password
 
 MIN_PASSWORD_LENGTH: Final = 12
 SPOOL_MEMBER: Final = ".agent/spool.db"
@@ -95,12 +94,9 @@ def iter_backup(
 
     Raises:
         AxisError: ``agent.backup-password``: the password is too short.
-        AxisError: ``signin.password-common``: the password is easy to guess.
     """
     if password is not None and len(password) < MIN_PASSWORD_LENGTH:
         raise AxisError("agent.backup-password", expected=MIN_PASSWORD_LENGTH)
-    if password is not None and is_guessable_password(password, [settings.office]):
-        raise AxisError("signin.password-common")
     pipe, made_at, skipped = _Pipe(), datetime.now(UTC), [] if skipped is None else skipped
     with places.open_scratch_folder() as folder:
         with zipfile.ZipFile(pipe, "w") as archive:

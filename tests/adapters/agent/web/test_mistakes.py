@@ -212,8 +212,6 @@ def test_a_backup_restores_the_mailbox_in_a_new_folder(agent, clerk, tmp_path):
     password.write_text("short")
     keys = "--password-file", password
     assert run("backup", file, "--folder", home, *keys) == "agent.backup-password"
-    password.write_text("matkhau123456")
-    assert run("backup", file, "--folder", home, *keys) == "signin.password-common"
     password.write_text("a long enough password\n")
     assert run("backup", file, "--folder", home, *keys) == 0
     assert b"PRIVATE KEY" not in file.read_bytes()
