@@ -10,9 +10,9 @@ from typing import Any, Final
 #: The nouns that messages count. A test finds those that are missing.
 _NOUNS: Final = (
     "actions|alerts|attachments|bytes|calls|causes|cells|certificates|chains|changes|characters|"
-    "codes|columns|communes|connections|days|deliveries|differences|documents|entries|errors|"
-    "files|hours|inconsistencies|items|ledgers|levels|lines|messages|minutes|notifications|offices|"
-    "packages|provinces|recipients|records|replicas|rows|rules|seconds|signatures|subjects|"
+    "codes|columns|communes|connections|days|deliveries|differences|documents|downloads|entries|"
+    "errors|files|hours|inconsistencies|items|ledgers|levels|lines|messages|minutes|notifications|"
+    "offices|packages|provinces|recipients|records|replicas|rows|rules|seconds|signatures|subjects|"
     "steps|successors|systems|times|events|faults|relationships|sequences|states|values"
 )
 _VERBS: Final = {"are": "is", "do": "does", "have": "has", "were": "was"}
