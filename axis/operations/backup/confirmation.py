@@ -22,7 +22,12 @@ from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
 from axis.formats.forms import read_form
 from axis.ledger.tokenuri import is_token_uri, parse_token_uri
-from axis.operations.backup.folder import BackupFolder, is_secret_name, list_named_paths
+from axis.operations.backup.folder import (
+    ROOT_ACCOUNT,
+    BackupFolder,
+    is_secret_name,
+    list_named_paths,
+)
 from axis.privileges import act_as, can_change, can_replace, find_owner, is_root
 from axis.settings import Settings
 
@@ -84,6 +89,7 @@ def write_settings(path: Path, content: bytes, service: pwd.struct_passwd) -> No
         file.write(content)
 
 
+@act_as(ROOT_ACCOUNT)  # the caller may be acting as the database's account
 def write_record(backup: BackupFolder, config: Path | None) -> None:
     """Keep root's confirmation in the backup, for a machine that has lost its settings."""
     if not is_root() or can_replace(backup.service, path := backup.path / _RECORD):

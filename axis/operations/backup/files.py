@@ -19,7 +19,13 @@ from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import parse_checkpoint, verify_checkpoint
 from axis.ledger.note import VerifierKey, parse_exact_note
-from axis.operations.backup.folder import BackupFolder, create_timestamp, list_named_paths
+from axis.operations.backup.folder import (
+    SECRET_PATTERNS,
+    BackupFolder,
+    create_timestamp,
+    is_secret_name,
+    list_named_paths,
+)
 from axis.operations.backup.versions import (
     RecoveryKey,
     VersionWriter,
@@ -45,7 +51,6 @@ _TRANSIENT_NAMES: Final = (
     *("agents", "bench", "chaos", "cluster", "demo", "ready"),
 )
 _CHANGING_NAMES: Final = (INCOMING_FOLDER, UPLOADS_FOLDER, "checkpoint")
-_SECRET_PATTERNS: Final = ("*.key", "*.key.*", "*.secret")
 #: The limit for all files in the home that no setting accounts for, such as a peer's token.
 _OTHER_FILES_BYTES: Final = 16 * 1024 * 1024
 #: Allows for a file server whose clock differs, and for coarse file times.
@@ -152,7 +157,7 @@ def back_up_files(
         keys = _list_keys(backup)
         paths = keys | set(_iter_single_files(backup, config)) - {config}
         for path in paths:
-            is_key = path in keys or any(map(path.match, _SECRET_PATTERNS))
+            is_key = path in keys or is_secret_name(path)
             # A lost key stays in the manifest. A file that the service cannot read is not its own.
             with suppress(FileNotFoundError, *(() if path in keys else (PermissionError,))):
                 _save_version(backup, path, get_backup_name(backup, path), is_key=is_key)
@@ -245,7 +250,7 @@ def _iter_single_files(backup: BackupFolder, config: Path | None) -> Iterator[Pa
     skipped |= {
         *map(settings.path, (*_TRANSIENT_NAMES, settings.bodies.path, settings.notary.tiles))
     }
-    found = [path for p in _SECRET_PATTERNS for path in config.parent.glob(p)] if config else []
+    found = [path for p in SECRET_PATTERNS for path in config.parent.glob(p)] if config else []
     found += list_named_paths(settings)
     reports = (entry.folder for entry in settings.reports.schedule)
     own = ("secrets", "reports", f"{settings.witness.records}-wal", *reports)
@@ -259,7 +264,7 @@ def _iter_single_files(backup: BackupFolder, config: Path | None) -> Iterator[Pa
         is_database = backup.sqlite and str(path).startswith(str(backup.sqlite))
         if is_database or not os.path.isfile(path):  # noqa: PTH113
             continue
-        if named & {path, *path.parents} or any(map(path.match, _SECRET_PATTERNS)):
+        if named & {path, *path.parents} or is_secret_name(path):
             yield path
         else:
             with suppress(FileNotFoundError):

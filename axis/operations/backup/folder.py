@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from axis.operations.backup.versions import RecoveryKey
 
 ROOT_ACCOUNT: Final = pwd.getpwuid(0)
+SECRET_PATTERNS: Final = ("*.key", "*.key.*", "*.secret")
 #: The name of a generation, which is the time at which it was complete.
 TIMESTAMP_FORMAT: Final = "%Y%m%dT%H%M%S.%fZ"
 #: A file in the home that exists from a new start of the WAL stream until the next generation.
@@ -43,7 +44,7 @@ def create_timestamp() -> str:
 
 def is_secret_name(path: Path) -> bool:
     """Return whether a file's name shows that it is a key or another secret."""
-    return any(map(path.match, ("*.key", "*.key.*", "*.secret")))
+    return any(map(path.match, SECRET_PATTERNS))
 
 
 def list_named_paths(settings: Settings) -> set[Path]:

@@ -147,7 +147,7 @@ def _resolve_data(backup: BackupFolder, target: Path | str, *, must_confirm: boo
     if not target or data.is_mount() or is_other_folder:
         raise AxisError("backup.data-folder", path=str(target or "–"))
     if must_confirm and find_owner(data) != backup.database_account:
-        raise AxisError("backup.unconfirmed", values=f"--data-folder {str(data)!r}")
+        raise AxisError("backup.unconfirmed", values=f"--data-folder={str(data)!r}")
     return data
 
 
@@ -192,7 +192,7 @@ def _find_service(
     account = find_account(manifest.owner)
     usual = confirmation.ACCOUNT if has_os_account(confirmation.ACCOUNT) else writer.pw_name
     if must_confirm and account.pw_name != record.get("account", usual):
-        raise AxisError("backup.unconfirmed", values=f"account = {manifest.owner!r}")
+        raise AxisError("backup.unconfirmed", values=f"owner={manifest.owner!r}")
     return account
 
 

@@ -164,11 +164,11 @@ def test_an_upgrade_takes_the_settings_from_the_service_unless_they_direct_root(
     config, upgrade = "/etc/axis/axis.toml", "apt-get install /mnt/packages/*.deb"
     with boot_guest(packages=packages) as guest:
         guest.follow(f"apt-get install /mnt/packages/previous/*.deb\naxis setup {ANSWERS}\n")
-        guest.follow(f"cp {config} /root/good\nmkdir /etc/files\n")
+        guest.follow(f"cp {config} good.toml\nmkdir /etc/files\n")
         guest.follow("systemctl stop 'axis-backup*'\n")
-        guest.follow(f"sed 's|/srv/backup|/etc|' /root/good | sudo -u axis tee {config} | wc -l\n")
+        guest.follow(f"sed 's|/srv/backup|/etc|' good.toml | sudo -u axis tee {config} | wc -l\n")
         assert "settings.unconfirmed" in guest.follow(f"if {upgrade}; then false; fi\n")
-        guest.follow(f"cat /root/good > {config}\ndpkg --configure -a\n")
+        guest.follow(f"cat good.toml > {config}\ndpkg --configure -a\n")
         record = json.dumps({"path": "/srv/backup", "mount": "/\nExecStartPre=+/bin/touch /etc/x"})
         (share := guest.root / "var/lib/axis/.backup-share").write_text(record)
         guest.follow("axis setup --upgrade\n")
