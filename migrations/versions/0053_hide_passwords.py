@@ -33,7 +33,8 @@ def upgrade() -> None:
     for name, columns in _COLUMNS.items():
         table = sa.Table(name, sa.MetaData(), autoload_with=connection, resolve_fks=False)
         keys = table.primary_key.columns.keys()
-        for row in connection.execute(sa.select(table.c[*{*keys, *columns}])).mappings().all():
+        query = sa.select(*(table.c[each] for each in {*keys, *columns}))
+        for row in connection.execute(query).mappings().all():
             changed = {c: new for c in columns if (new := _redact(row[c], c)) != row[c]}
             if changed.keys() & keys:
                 same = (table.c[key] == changed.get(key, row[key]) for key in keys)
