@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -195,6 +196,16 @@ def select_grants(connection: sa.Connection, kind: GrantKind) -> Grants:
         other = found.get(key, end)
         found[key] = max(end, other) if end and other else None
     return found
+
+
+def may_change_grants(statement: sa.UpdateBase, kind: GrantKind) -> bool:
+    """Return whether a statement may end or return a grant. A sign-in's counters do not."""
+    if statement.table is not kind.table:
+        return False
+    if statement.is_update:
+        assigned = re.findall(r'(\w+)"?=', str(statement))
+        return not {*kind.key, *kind.ends, *re.findall(r"\w+", kind.where)}.isdisjoint(assigned)
+    return statement.is_delete or kind.can_return or kind.is_ban
 
 
 def format_key(kind: GrantKind, key: tuple[Any, ...]) -> tuple[str, ...]:

@@ -35,6 +35,7 @@ from axis.store.grants import (
     end_grant,
     end_sessions_and_requests,
     format_key,
+    may_change_grants,
     select_grants,
 )
 from axis.store.records import select_record, select_record_names, select_records, upsert_record
@@ -93,8 +94,7 @@ def open_watched_database(settings: Settings, *, pool_size: int = 5) -> sa.Engin
 
 def _read_before_write(connection: sa.Connection, statement: Any, *_: object) -> None:
     for name, kind in GRANT_KINDS.items() if getattr(statement, "is_dml", False) else ():
-        is_relevant = kind.can_return or kind.is_ban or not statement.is_insert
-        if kind.table is statement.table and is_relevant:
+        if may_change_grants(statement, kind):
             before = connection.info.setdefault(_BEFORE, {})
             if name not in before:
                 before[name] = select_grants(connection, kind)

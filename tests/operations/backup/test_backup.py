@@ -36,10 +36,17 @@ from axis.operations.backup import files, generations, restore
 from axis.operations.backup.share import probe_folder
 from axis.operations.backup.wal import has_gap
 from axis.operations.doctor.runner import run_checks
+from axis.services.accounts.console_accounts import (
+    ConsoleAccountKind,
+    add_account,
+    close_account,
+    list_accounts,
+)
 from axis.services.installation.key_files import create_notary_key
 from axis.services.installation.resources import open_body_store
+from axis.services.recovery.revocations import open_watched_database
 from axis.settings import Settings, load_settings
-from axis.store.engine import transaction, use_local_commits
+from axis.store.engine import close_after_use, transaction, use_local_commits
 from axis.store.retention import mark_bodies_purged
 from axis.workers.serve.prepare import prepare_installation, write_running_settings
 from tests.support.backup_site import Site, read_tree, site
@@ -477,7 +484,19 @@ def test_postgresql_is_restored_to_its_last_commit_or_to_a_time(
 
         with stream_wal():
             site.work()
+            with site.connect() as engine:
+                add_account(
+                    engine,
+                    "an",
+                    ConsoleAccountKind.AUDITOR,
+                    office=None,
+                    key=None,
+                    by="root",
+                    now=datetime.now(UTC),
+                )
             until = datetime.now(UTC)
+            with site.connect(), close_after_use(engine := open_watched_database(site.settings)):
+                close_account(engine, "an", by="root", now=until)
             site.work()
             assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
             assert len(site.list_generations()) == 3
@@ -500,6 +519,8 @@ def test_postgresql_is_restored_to_its_last_commit_or_to_a_time(
         assert site.run("restore", site.backup, "--yes", "--until", until.isoformat()) == "ok"
         start()
         assert site.inspect() == (4, True)
+        with site.connect() as engine:
+            assert not list_accounts(engine), "a later revocation is kept"
 
         # The history from before that restore is still there when the whole machine is lost.
         server.stop()
