@@ -17,7 +17,6 @@ from axis.commands.support.output import (
     print_message,
     print_paragraph,
     print_refusal,
-    print_rows,
     print_table,
 )
 from axis.commands.support.session import CommandSession
@@ -83,9 +82,11 @@ def status(
         rows = list_reapplied(engine, with_closed=with_closed)
     for line in () if credentials else summarize_credentials(rows, settings, session.lang):
         print_paragraph(line, err=True)
-    if credentials:
-        columns = "state", "kind", "name", "command"
-        print_rows((row._asdict() for row in rows), as_json=as_json, columns=columns)
+    if credentials and as_json:
+        for row in rows:
+            print_json_object(row._asdict())
+    elif credentials:
+        print_table(("state", "kind", "name", "command"), (r.describe(session.lang) for r in rows))
     elif as_json:
         for item in items:
             period = gaps.get(item.log or 0)

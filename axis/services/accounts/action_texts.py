@@ -96,6 +96,7 @@ clock confirm | confirmed the system time | xác nhận giờ hệ thống
 notary rotate | replaced the ledger's signing key | thay khóa ký sổ cái
 recovery resume | resumed service after a restore | cho trục hoạt động lại sau khôi phục
 recovery dismiss | dismissed a stop that a copy caused | gỡ bỏ việc tạm dừng do bản sao gây ra
+recovery reapply | revoked access again after a restore | thu hồi lại quyền sau khôi phục
 recovery close | closed recovery entries | đóng mục cần xử lý sau khôi phục
 admin add | granted the role {roles} to {account} | cấp quyền {roles} cho {account}
 admin add+all_roles | granted all roles to {account} | cấp mọi quyền cho {account}

@@ -49,6 +49,13 @@ KIND_TEXTS: Final = {
     "webhook": ("webhooks", "webhook", "axis system webhook remove"),
     "dossiers": ("dossier grants", "quyền đồng bộ hồ sơ", "axis system dossiers revoke"),
     "anchor": ("trust anchors", "chứng thư số gốc", "rm"),
+    "record": ("records of revocations", "bản ghi thu hồi", ""),
+}
+_VIETNAMESE_STATES: Final = {
+    "revoked": "đã thu hồi",
+    "appointed": "mới được cấp",
+    "damaged": "bị hỏng",
+    "valid": "còn hiệu lực",
 }
 _TEXTS: Final = {
     "revoked": BilingualText(
@@ -86,6 +93,11 @@ class ReviewedCredential(NamedTuple):
     kind: str
     name: str
     command: str = ""  #: the command that ends it
+
+    def describe(self, lang: Lang) -> tuple[str, str, str, str]:
+        """Return the row with labels for its state and its kind."""
+        state = _VIETNAMESE_STATES[self.state] if lang == "vi" else self.state
+        return state, KIND_TEXTS[self.kind][lang == "vi"], self.name, self.command
 
 
 def list_reapplied(engine: sa.Engine, *, with_closed: bool = False) -> list[ReviewedCredential]:
@@ -128,18 +140,22 @@ def summarize_credentials(
     rows: Sequence[ReviewedCredential], settings: Settings, lang: Lang
 ) -> list[str]:
     """Return one sentence for each state and kind, with its count and its first names."""
-    groups: dict[tuple[str, str], list[str]] = {}
+    groups: dict[tuple[str, str], set[str]] = {}
     for row in rows:
         if row.state == "valid":
-            groups.setdefault(("unknown", ""), [])
+            groups.setdefault(("unknown", ""), set())
         name = row.name[:-52] if row.kind.endswith("certificate") else row.name  # 12 digits suffice
-        groups.setdefault((row.state, row.kind), []).append(name)
+        if (row.state, row.kind) == ("valid", "role"):  # one person's roles would hide the others
+            name = name.rpartition(" ")[0]
+        groups.setdefault((row.state, row.kind), set()).add(name)
     last = max(list_entries(settings.path(RECORD_FOLDER)), default=None)
     time = f"{get_entry_time(last).astimezone(VIETNAM_TIMEZONE):%Y-%m-%d %H:%M}" if last else "–"
     lines = []
     for (state, kind), names in groups.items():
         en, vi, command = KIND_TEXTS.get(kind, ("", "", ""))
-        shown = ", ".join(names[:_NAMES_SHOWN]) + (", …" if names[_NAMES_SHOWN:] else "")
+        shown = ", ".join(sorted(names)[:_NAMES_SHOWN]) + (
+            ", …" if len(names) > _NAMES_SHOWN else ""
+        )
         facts = {"label": vi if lang == "vi" else en, "count": len(names), "names": shown}
         lines.append(_TEXTS[state].in_language(lang).format(**facts, command=command, time=time))
     return lines

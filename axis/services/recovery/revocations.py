@@ -39,6 +39,7 @@ from axis.store.grants import (
     select_grants,
 )
 from axis.store.records import select_record, select_record_names, select_records, upsert_record
+from axis.structs import prepare_struct_type
 
 log = logging.getLogger(__name__)
 
@@ -157,7 +158,9 @@ def _reapply_entries(engine: sa.Engine, settings: Settings, lost: Mapping[str, b
             return
         ends: dict[str, dict[tuple[str, ...], datetime]] = {}
         for name, entry in sorted((new | stored).items()):
-            for kind, key, end in msgspec.convert(entry["changes"], list[_Change]):
+            for kind, key, end in msgspec.convert(
+                entry["changes"], prepare_struct_type(list[_Change])
+            ):
                 ends.setdefault(kind, {}).pop(key, None)  # only the last decision counts
                 if end and name not in stored:
                     ends[kind][key] = end

@@ -370,6 +370,8 @@ def test_a_token_without_a_record_is_shown_and_can_be_revoked_during_the_stop(ax
     axis.restore(is_lost=True)
     assert works(attempt)
     assert {("token", name), ("token", "xa-2999 2999")} <= axis.review("valid")
+    axis.call("recovery status --credentials")
+    assert "xa-2999" in axis.result.stdout
     axis.ask(RESUME)
     for line in ("recovery status", "recovery resume --why lost", "admin requests --json"):
         axis.call(line, "binh")
