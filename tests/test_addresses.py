@@ -194,7 +194,7 @@ def test_the_passwords_in_the_settings_stay_there(console, password):
         trust={"crl_urls": (url,), "ocsp_urls": (url,)},
         notary={"tsa_url": url},
         portal={"forward_url": url},
-        alerts={"heartbeat": url},
+        alerts={"heartbeat": url, "webhooks": (url,)},
     )
     probe_supporting_servers(axis.engine, axis.settings, datetime.now(UTC))
     MaintenanceJob(
@@ -203,7 +203,7 @@ def test_the_passwords_in_the_settings_stay_there(console, password):
     configure(proxy={"url": f"an:{CANARY}@{SERVER}"})
     assert_hidden(write_running_settings(axis.settings).with_name("running.toml").read_text())
     configure(amqp={"url": f"amqp://{login}/"}, hub={"management": url})
-    run("doctor --json", "cert fetch", "system provision vpcp")
+    run("doctor --json", "alert test", "cert fetch", "system provision vpcp")
     assert_hidden(read_rows(axis.engine))
     configure(
         database={"url": f"postgresql://{login}/a"},

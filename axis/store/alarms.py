@@ -282,6 +282,11 @@ def release_failed_alert_messages(
     connection.execute((update.where(c.target == target) if target else update).values(due_at=now))
 
 
+def rename_alert_target(connection: sa.Connection, old: str, new: str) -> None:
+    """Change the recipient's name in all of its messages."""
+    connection.execute(sa.update(ALERT_MESSAGE).filter_by(target=old).values(target=new))
+
+
 def cancel_other_alert_messages(connection: sa.Connection, targets: Collection[str]) -> None:
     """Stop retrying the messages to everyone but the given recipients."""
     c = ALERT_MESSAGE.c

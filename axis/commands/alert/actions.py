@@ -137,6 +137,7 @@ def test(context: click.Context, as_json: bool) -> None:
       axis alert test
       axis alert test --json
     """
+    from axis.operations.alerts.targets import describe_target
     from axis.operations.alerts.watch import send_test_alerts
 
     session: CommandSession = context.obj
@@ -144,7 +145,7 @@ def test(context: click.Context, as_json: bool) -> None:
     rows = [
         {
             "channel": message.channel,
-            "target": message.target,
+            "target": describe_target(session.settings.alerts, message.target),
             "sent": error is None,
             "code": error.code if error else None,
             "reason": str(error.facts.get("reason") or "") if error else None,

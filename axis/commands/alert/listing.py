@@ -129,6 +129,7 @@ def _print_alarms(rows: Sequence[Mapping[str, object]]) -> None:
 def _print_silences_or_messages(
     session: CommandSession, *, messages: bool, limit: int | None, as_json: bool
 ) -> None:
+    from axis.operations.alerts.targets import describe_target
     from axis.services.installation.alarms import list_alarms, list_alert_messages
 
     rows: list[dict[str, object]]
@@ -139,7 +140,7 @@ def _print_silences_or_messages(
                 "made_at": message.made_at,
                 "kind": message.kind,
                 "channel": message.channel,
-                "target": message.target,
+                "target": describe_target(session.settings.alerts, message.target),
                 "alarms": len(message.alarms),
                 "sent_at": message.sent_at,
                 "tries": message.tries,

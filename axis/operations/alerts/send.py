@@ -28,6 +28,7 @@ from axis.operations.alerts.targets import (
     MAIL_CHANNEL,
     is_mail_entry,
     iter_setting_problems,
+    name_webhooks,
     parse_mail_addresses,
 )
 from axis.proxy import ISOLATION, ISOLATION_REASON
@@ -138,12 +139,12 @@ class AlertSender:
             AxisError: the message was not delivered.
             AxisError: ``ledger.key-unreadable``: the webhook sender's key is missing.
         """
-        validate_webhook_url(message.target)
+        url = validate_webhook_url(name_webhooks(self._alerts).get(message.target, message.target))
         key = read_webhook_key(self._settings.path(self._settings.courier.key))
         body = build_webhook_body(message, name=self.name)
         now = datetime.now(UTC)  # real time: receivers compare it with their own clock
         signed = sign_webhook_request(
-            body, message.target, key, now=now, nonce=message.id, tag=ALERT_SIGNATURE_TAG
+            body, url, key, now=now, nonce=message.id, tag=ALERT_SIGNATURE_TAG
         )
         return f"HTTP {await push_alert(signed, self._settings, self._webhook_tls)}"
 

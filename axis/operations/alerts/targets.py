@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Iterable, Iterator
 from email.utils import getaddresses
 from typing import Final
 
-from axis.addresses import get_server_name
+from axis.addresses import get_server_name, redact_address
 from axis.errors import AxisError
 from axis.sections import AlertSettings
 from axis.services.systems.webhooks.transport import validate_webhook_url
@@ -33,6 +34,19 @@ def list_mail_targets(entries: Iterable[str]) -> list[tuple[str, str]]:
     return [(MAIL_CHANNEL, address) for address in parse_mail_addresses(entries)]
 
 
+def name_webhooks(settings: AlertSettings) -> dict[str, str]:
+    """Return the URLs by their names in the database, which omit any token in the path or query."""
+    return {
+        f"https://{get_server_name(url)}/#{hashlib.sha256(url.encode()).hexdigest()[:8]}": url
+        for url in settings.webhooks
+    }
+
+
+def describe_target(settings: AlertSettings, target: str) -> str:
+    """Return the address of a stored recipient, for a command that can read the settings."""
+    return redact_address(url) if (url := name_webhooks(settings).get(target)) else target
+
+
 def list_alert_targets(
     settings: AlertSettings, *, with_escalation: bool = False
 ) -> list[tuple[str, str]]:
@@ -42,7 +56,7 @@ def list_alert_targets(
     )
     return [
         *mail,
-        *((WEBHOOK_CHANNEL, url) for url in dict.fromkeys(settings.webhooks)),
+        *((WEBHOOK_CHANNEL, name) for name in name_webhooks(settings)),
     ]
 
 

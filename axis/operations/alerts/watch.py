@@ -28,7 +28,7 @@ from axis.operations.alerts.decide import AlertDecision, AlertKind, decide_alert
 from axis.operations.alerts.heartbeat import send_heartbeat
 from axis.operations.alerts.recipients import copy_mail_settings, load_mail_settings
 from axis.operations.alerts.send import AlertSender, wrap_exception
-from axis.operations.alerts.targets import list_alert_targets
+from axis.operations.alerts.targets import list_alert_targets, name_webhooks
 from axis.operations.doctor.errors import CheckIncompleteError
 from axis.operations.doctor.runner import run_watched_checks
 from axis.operations.doctor.values import (
@@ -53,6 +53,7 @@ from axis.store.alarms import (
     mark_alert_failed,
     mark_alert_sent,
     release_failed_alert_messages,
+    rename_alert_target,
     save_alarm,
     save_alert_state,
     save_check_results,
@@ -127,6 +128,8 @@ class HealthMonitor:
         self._settings = load_mail_settings(self._engine, self._configured)
         targets = list_alert_targets(self._settings.alerts, with_escalation=True)
         with transaction(self._engine) as connection:
+            for name, url in name_webhooks(self._settings.alerts).items():
+                rename_alert_target(connection, url, name)  # 1.1.0 stores the whole URL
             cancel_other_alert_messages(connection, [target for _, target in targets])
 
     def record_alarms(self, answers: Iterable[CheckOutcome]) -> None:

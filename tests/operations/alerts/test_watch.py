@@ -36,6 +36,7 @@ from axis.operations.doctor import runner
 from axis.operations.doctor.runner import run_checks
 from axis.operations.doctor.values import get_problem_subject
 from axis.sections import AlertSettings, ProxySettings
+from axis.services.installation.alarms import list_alert_messages
 from axis.services.installation.records import save_record
 from axis.services.ledger.witness_monitor import run_witness_round
 from axis.services.systems.webhooks.keys import read_webhook_key
@@ -436,6 +437,20 @@ async def test_each_invalid_recipient_is_named_and_fails_alone(installation):
     installation.settings = valid
     await installation.round(minutes=1)
     assert (diagnose(installation, "alerts"), installation.waiting()) == (set(), 0)
+
+
+async def test_the_token_in_a_webhook_url_stays_out_of_the_database(installation):
+    (url,) = installation.settings.alerts.webhooks
+    engine, settings = installation.engine, installation.settings
+    results = await asyncio.to_thread(send_test_alerts, engine, settings)
+    assert [error for message, error in results if message.channel == "webhook"] == [None]
+    assert url not in repr(stored := list_alert_messages(engine))
+    with transaction(engine) as connection:  # as 1.1.0 has stored it
+        connection.exec_driver_sql(
+            f"update alert_message set target = '{url}' where channel = 'webhook'"
+        )
+    HealthMonitor(engine, settings, clock=lambda: datetime.now(UTC))._load_recipients()
+    assert {m.target for m in list_alert_messages(engine)} == {m.target for m in stored}
 
 
 @on_sqlite
