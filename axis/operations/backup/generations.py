@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import sqlite3
 import tempfile
@@ -54,6 +55,7 @@ def create_generation(backup: BackupFolder, config: Path | None) -> str:
                 sync_file(new / "data")
             else:
                 postgresql.create_base_backup(backup, new)
+                _remove_standby_password(new / "data/postgresql.auto.conf")
             generations.append(new.rename(backup.base / create_timestamp()))
             sync_folder(backup.base)
             files.back_up_files(backup, config, is_full=True)
@@ -148,6 +150,14 @@ def _open_scratch_folder(parent: Path) -> Iterator[Path]:
         yield scratch
     finally:
         shutil.rmtree(scratch, ignore_errors=True)
+
+
+def _remove_standby_password(path: Path) -> None:
+    """Drop a former standby's connection, which neither a restore nor pg_verifybackup needs."""
+    with suppress(FileNotFoundError):
+        write_durably(
+            path, re.sub(rb"(?m)^primary_conninfo\b.*", b"", path.read_bytes()), mode=0o600
+        )
 
 
 def _run_sqlite(path: Path, statement: str, *values: str) -> None:

@@ -49,7 +49,7 @@ from axis.settings import Settings, load_settings
 from axis.store.engine import close_after_use, transaction, use_local_commits
 from axis.store.retention import mark_bodies_purged
 from axis.workers.serve.prepare import prepare_installation, write_running_settings
-from tests.support.backup_site import Site, read_tree, site
+from tests.support.backup_site import Site, find_secrets, read_tree, site
 from tests.support.mailbox import wait_for
 
 __all__ = ["site"]
@@ -335,7 +335,10 @@ def test_a_lost_slot_gets_a_new_backup_that_can_be_restored(own_postgresql: Priv
         prepare_installation(site.settings)
         site.work()
         execute("select pg_create_physical_replication_slot('axis_backup', true)")
-        assert site.run("backup", "repair") == "ok"
+        configure("primary_conninfo = 'password=mat-khau-du-phong'")
+        assert site.run("backup", "key", "--yes") == site.run("backup", "repair") == "ok"
+        site.settings = load_settings(site.config)
+        assert find_secrets(site.backup, [b"mat-khau-du-phong", url.password.encode()]) == []
         with receive_wal() as receiver:
             assert list_codes(synchronous=True) == ["doctor.slot-unbounded", "doctor.backup-mode"]
             # A receiver that hangs delays no commit, and is reported although it lacks few bytes.
