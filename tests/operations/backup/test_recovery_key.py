@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import hashlib
+import os
+import pwd
 import re
 import shutil
 import subprocess
 from pathlib import Path
 
+import pyrage
 import pytest
 
 from axis.commands import setup
@@ -15,7 +18,7 @@ from axis.operations.backup import generations
 from axis.operations.backup.recovery_key import read_recovery_key
 from axis.operations.backup.versions import VersionWriter
 from axis.operations.doctor.runner import run_checks
-from axis.operations.setup import machine
+from axis.operations.setup import machine, upgrade
 from axis.settings import load_settings
 from tests.support.backup_site import Site, find_secrets, read_tree, site
 
@@ -164,6 +167,19 @@ def test_an_interrupted_setup_shows_the_same_key_again(tmp_path, monkeypatch, ca
     setup._give_out_recovery_key(load_settings(new.config), None)
     shown = re.findall(r"AGE-SECRET\S+", capsys.readouterr().out)
     assert (len(shown), len(set(shown)), find_secrets(tmp_path, [])) == (3, 1, [])
+
+
+def test_setup_saves_the_key_in_a_file_and_an_upgrade_encrypts_its_copies(site, monkeypatch):
+    shutil.rmtree(site.home / "notary.key.signed")  # as after a key ceremony
+    for module in (machine, upgrade):
+        monkeypatch.setattr(module, "CONFIG", site.config)
+    monkeypatch.setattr(upgrade, "_SAVED", site.root / "saved")
+    monkeypatch.setattr(pwd, "getpwnam", lambda _: pwd.getpwuid(os.getuid()))
+    setup._give_out_recovery_key(site.settings, key := site.root / "safe")
+    folder = upgrade._dump_installation(load_settings(site.config))
+    salt, (saved,) = (site.home / "salt.key").read_bytes(), folder.rglob("salt.key.age")
+    assert find_secrets(folder, [salt]) == []
+    assert pyrage.decrypt(saved.read_bytes(), [read_recovery_key(key)]) == salt
 
 
 @pytest.mark.parametrize("is_encrypted", [True, False])

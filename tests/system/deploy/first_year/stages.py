@@ -45,6 +45,7 @@ smtp_user = "{smtp_user}"
 smtp_password = "/srv/axis/smtp.password"
 smtp_ca = "/srv/axis/tls-ca.pem"
 """
+RECOVERY_KEY = "--recovery-key /srv/safe/recovery.key"
 
 
 def install(p: Province) -> tuple[str, ...]:
@@ -53,7 +54,7 @@ def install(p: Province) -> tuple[str, ...]:
     p.guest.follow("cd /mnt/packages\n")
     answers = "--host localhost --province H41 --backup /srv/backup --admins hoa,nam"
     tls = "--certificate /srv/safe/server.pem --key /srv/safe/server.key"
-    follow(p.guest, "install.md", answers=f"{answers} {tls}")
+    follow(p.guest, "install.md", answers=f"{answers} {tls} {RECOVERY_KEY}")
     p.key = p.run("axis ledger key 2>/dev/null").strip()
     p.run(
         "mkdir /srv/witness\ndpkg-deb --extract /mnt/packages/axis_*.deb /srv/witness\n"
@@ -221,7 +222,9 @@ def restore_last_night(p: Province) -> tuple[str, ...]:
     p.wait_for_letters(20)
 
     restore, requeue, start = blocks(PAGES / "backup.md", root_steps=True, section="Restore")
-    p.guest.follow(restore, instead={"--yes": f"--yes --until {night:%Y-%m-%dT%H:%M:%S+07:00}"})
+    p.guest.follow(
+        restore, instead={"--yes": f"--yes {RECOVERY_KEY} --until {night:%Y-%m-%dT%H:%M:%S+07:00}"}
+    )
     p.before_restore = range(first, len(p.traffic.letters) + 1)
     confirmed = [copy for copy in nation.select(status="done", kind="edoc") if copy.id not in saved]
     p.run_with_approval('axis recovery resume --yes --why "khôi phục bản sao lưu đêm qua"')
