@@ -112,7 +112,7 @@ def test_the_program_age_reads_and_writes_the_same_keys_and_files(site):
     subprocess.run(["age-keygen", "-o", site.root / "theirs"], check=True)
     for name in ("ours", "theirs"):
         key = change_key(site, name)
-        (saved,) = site.backup.glob("files/home/salt.key/*")
+        (saved,) = site.backup.glob("files/*/salt.key/*")
         assert subprocess.check_output(["age", "-d", "-i", key, saved]) == salt
     assert site.run("backup") == "ok"
     saved.write_bytes(subprocess.check_output(["age", "-e", "-i", key], input=salt))
@@ -133,7 +133,7 @@ def test_a_replaced_key_opens_nothing_even_after_an_interruption(site, has_old_k
     assert site.run("backup", "files") == "backup.key-changed"
     new = change_key(site, "new", *words)
     assert not any(map(Path.exists, versions))
-    assert len(list(site.backup.glob("files/home/notary.key/*"))) == 1 + has_old_key
+    assert len(list(site.backup.glob("files/*/notary.key/*"))) == 1 + has_old_key
     assert site.run("backup", "verify", "--recovery-key", new) == "ok"
     assert site.run("backup", "verify", "--recovery-key", old) == "backup.key-wrong"
     assert list_codes(site) == []
@@ -220,5 +220,5 @@ def test_damaged_ciphertext_without_an_original_is_found_without_the_key(site):
     key = change_key(site)
     assert site.run("backup") == "ok"
     (site.home / "access.key").unlink()
-    flip_bit(next(site.backup.glob("files/home/access.key/*")), -1)
+    flip_bit(next(site.backup.glob("files/*/access.key/*")), -1)
     assert site.run("backup", "verify") == restore(site, key) == "backup.damaged"
