@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from datetime import date
-from typing import Literal
+from typing import Annotated, Literal
 
 import msgspec
-from msgspec import UNSET, UnsetType
+from msgspec import UNSET, Meta, UnsetType
 
+from axis.errors import AxisError
 from axis.proxy import DIRECT, is_listed, parse_proxy_setting
 
 
@@ -56,7 +57,7 @@ class BackupSettings(SettingsSection, frozen=True):
 
     path: str = ""  #: folder of the backup, on a server at another site
     synchronous: bool | UnsetType = UNSET  #: commits wait for the backup; ``axis setup`` applies it
-    generations: int = 7  #: number of database backups to keep, besides the last verified one
+    generations: Annotated[int, Meta(ge=1)] = 7  #: database backups kept besides the last verified
     files_minutes: float = 15.0  #: maximum age of the copy of the files
     database_hours: float = 30.0  #: maximum age of the newest database backup
     verification_days: float = 8.0  #: maximum time since the last successful verification
@@ -64,10 +65,9 @@ class BackupSettings(SettingsSection, frozen=True):
     recipient: str = ""  #: public half of the recovery key; ``axis backup key`` sets it
 
     def __post_init__(self) -> None:
+        # The value is not quoted, because it may be the secret half.
         if self.recipient and not (self.recipient.startswith("age1") and len(self.recipient) == 62):
-            raise ValueError("recipient must be the public half of a key, which starts with age1")
-        if self.generations < 1:
-            raise ValueError("generations must be at least 1")
+            raise AxisError("settings.invalid", problem="backup.recipient")
 
 
 class DoctorSettings(SettingsSection, frozen=True):

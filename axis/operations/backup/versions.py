@@ -61,8 +61,7 @@ def encrypt_content(content: bytes, recipient: str) -> bytes:
     try:
         return bytes(pyrage.encrypt(content, [pyrage.x25519.Recipient.from_str(recipient)]))
     except pyrage.RecipientError:
-        reason = "[backup] recipient is not the public half of an age key"
-        raise AxisError("settings.invalid", source="[backup]", reason=reason) from None
+        raise AxisError("settings.invalid", problem="backup.recipient") from None
 
 
 def read_version(version: Path, key: RecoveryKey | None) -> bytes:

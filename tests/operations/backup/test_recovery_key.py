@@ -14,12 +14,13 @@ import pyrage
 import pytest
 
 from axis.commands import setup
+from axis.errors import AxisError
 from axis.operations.backup import generations
 from axis.operations.backup.recovery_key import read_recovery_key
 from axis.operations.backup.versions import VersionWriter
 from axis.operations.doctor.runner import run_checks
 from axis.operations.setup import machine, upgrade
-from axis.settings import load_settings
+from axis.settings import load_settings, parse_settings
 from tests.support.backup_site import Site, find_secrets, read_tree, site
 
 __all__ = ["site"]
@@ -222,3 +223,9 @@ def test_damaged_ciphertext_without_an_original_is_found_without_the_key(site):
     (site.home / "access.key").unlink()
     flip_bit(next(site.backup.glob("files/*/access.key/*")), -1)
     assert site.run("backup", "verify") == restore(site, key) == "backup.damaged"
+
+
+def test_a_secret_key_in_the_settings_is_refused_without_being_quoted():
+    with pytest.raises(AxisError) as refused:
+        parse_settings(b'[backup]\nrecipient = "AGE-SECRET-KEY-1Q"', {}, source="axis.toml")
+    assert refused.value.facts == {"problem": "backup.recipient"}
