@@ -87,8 +87,9 @@ class CommandSession:
             return
         if not is_machine_account(name := get_os_account()):
             from axis.services.accounts.departures import refuse_departed_account
+            from axis.services.recovery.revocations import open_watched_database
 
-            refuse_departed_account(settings, name)
+            refuse_departed_account(settings, name, open_watched_database)
 
     @cached_property
     def engine(self) -> Engine:

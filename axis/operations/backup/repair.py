@@ -9,11 +9,12 @@ from pathlib import Path
 from typing import Final
 
 from axis.durable import write_durably
-from axis.operations.backup import generations, postgresql
+from axis.operations.backup import files, generations, postgresql
 from axis.operations.backup.folder import INTERRUPTION_MARKER, BackupFolder
 from axis.operations.backup.share import read_failure, record_outcome
 from axis.operations.backup.wal import has_gap
 from axis.privileges import act_as
+from axis.services.recovery.revocations import RECORD_FOLDER, copy_record, list_entries
 from axis.store.checks import BACKUP_SLOT
 
 _SLOT: Final = f"from pg_replication_slots where slot_name = '{BACKUP_SLOT}'"
@@ -25,6 +26,7 @@ def repair_backup(backup: BackupFolder, config: Path | None) -> None:
     Raises:
         AxisError: the axis is stopped, the backup is another installation's, or a step has failed.
     """
+    _fetch_revocations(backup)
     query = partial(postgresql.run_query, backup)
     # Without a folder for the WAL, nothing would read from a new slot.
     if not backup.sqlite and backup.wal.exists() and is_stream_broken(backup, query):
@@ -54,6 +56,16 @@ def repair_backup(backup: BackupFolder, config: Path | None) -> None:
             run(backup, config)
         with act_as(backup.service):
             attempt.unlink()
+
+
+def _fetch_revocations(backup: BackupFolder) -> None:
+    """Give a machine that was reset to a snapshot the later revocations. The axis applies them."""
+    saved, own = backup.files / RECORD_FOLDER, backup.settings.path(RECORD_FOLDER)
+    with act_as(backup.service):
+        has_keys = backup.settings.path(backup.settings.notary.salt_key).exists()
+        if has_keys and list_entries(saved) - list_entries(own):
+            files.require_same_installation(backup)
+            copy_record(saved, own, is_full=False)
 
 
 def is_stream_broken(backup: BackupFolder, query: Callable[[str], str]) -> bool:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 from uuid import UUID
@@ -143,9 +144,17 @@ def _describe_departure(departure: Departure) -> Iterator[RightChange]:
         )
 
 
-def refuse_departed_account(settings: Settings, name: str) -> None:
-    """Raise ``admin.departed`` if the access of an operating system account has ended."""
-    engine = open_read_only_engine(settings.database_url, answer_s=2)
+def refuse_departed_account(
+    settings: Settings, name: str, open_current: Callable[[Settings], sa.Engine]
+) -> None:
+    """Raise ``admin.departed`` if the access of an operating system account has ended.
+
+    ``open_current`` applies lost revocations, so that a rollback is not taken for a return.
+    """
+    if os.access(_get_marker(settings, name), os.F_OK):
+        engine = open_current(settings)
+    else:
+        engine = open_read_only_engine(settings.database_url, answer_s=2)
     try:
         if _check_departure(engine, settings, name):
             raise AxisError("admin.departed", account=name)
@@ -153,9 +162,13 @@ def refuse_departed_account(settings: Settings, name: str) -> None:
         engine.dispose()
 
 
+def _get_marker(settings: Settings, name: str) -> Path:
+    return settings.path(DEPARTED_FOLDER) / quote(name, safe="")
+
+
 def _check_departure(engine: sa.Engine, settings: Settings, name: str) -> bool:
     """Return whether a person has left, and keep the answer for an outage of the database."""
-    marker = settings.path(DEPARTED_FOLDER) / quote(name, safe="")
+    marker = _get_marker(settings, name)
     try:
         with engine.connect() as connection:
             has_departed = administrators.has_departed(connection, name)

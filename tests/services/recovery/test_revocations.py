@@ -316,6 +316,25 @@ def test_a_running_process_keeps_revocations_after_pg_restore(
     axis.engine.dispose()
 
 
+@pytest.mark.parametrize("is_whole_machine", [False, True])
+def test_a_snapshot_does_not_let_a_departed_person_run_a_first_command(axis, is_whole_machine):
+    names = ["axis.db", "home"] if is_whole_machine else ["axis.db"]
+    axis.run("backup")
+    axis.run("backup", "verify")
+    axis.engine.dispose()
+    subprocess.run(["tar", "cf", "snapshot", *names], cwd=axis.root, check=True)
+    axis.call("admin remove --yes binh")
+    axis.run("backup", "files")
+    subprocess.run(["rm", "-rf", "axis.db-wal", "axis.db-shm", *names], cwd=axis.root, check=True)
+    subprocess.run(["tar", "xf", "snapshot"], cwd=axis.root, check=True)
+    if is_whole_machine:
+        assert axis.run("backup", "repair") == "ok"
+        synchronize_record(axis.engine, axis.settings)  # as the scheduler does
+    with pytest.raises(AxisError) as refused:
+        axis.call("office list", "binh")
+    assert refused.value.code == "admin.departed"
+
+
 def test_an_older_restore_takes_nothing_from_a_newer_one(axis):
     axis.run("backup")
     (kept, _), (ended, revoke) = axis.grant_token(), axis.grant_token()
