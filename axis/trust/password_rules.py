@@ -35,6 +35,9 @@ hanoi saigon hochiminh tphcm haiphong danang cantho hue angiang bacninh camau ca
 dienbien dongnai dongthap gialai hatinh hungyen khanhhoa laichau lamdong langson laocai nghean
 ninhbinh phutho quangngai quangninh quangtri sonla tayninh thainguyen thanhhoa tuyenquang vinhlong
 binhduong haiduong namdinh thaibinh quangnam vungtau nhatrang dalat
+bacgiang backan baclieu baria bentre binhdinh binhphuoc binhthuan daknong hagiang hanam hatay
+haugiang hoabinh kiengiang kontum longan ninhthuan phuyen quangbinh soctrang thuathienhue
+tiengiang travinh vinhphuc yenbai
 nguyen nguyenvan nguyenthi tranvan tranthi levan lethi phamvan phamthi hoang huynh duong truong
 thanh phuong huong trang trung cuong quang khanh tuan minh ngoc linh dung thuy thao hieu
 """

@@ -4,7 +4,7 @@ from unicodedata import normalize
 
 import pytest
 
-from axis.services.accounts.passwords import generate_password
+from axis.services.accounts.passwords import generate_password, hash_password, verify_password
 from axis.trust.password_rules import is_guessable_password
 
 NAMES = ("vu.thi.quyen", "Sở Khoa học Mường Khương")
@@ -12,6 +12,7 @@ GUESSABLE = (
     *("123456789012", "aaaabbbbcccc", "qwertyuiopasdfghjkl", "1qaz@WSX3edc$RFV", "!@#$%^&*()_+"),
     *("Password@1234", "P@ssw0rd123456!", "matkhau123456", "Mật khẩu 123456", "Vietnam@2026"),
     *("Việt Nam@2026", "anh yêu em nhiều lắm", "Độc lập - Tự do - Hạnh phúc", " " * 12),
+    *("Vinhphuc@123", "Kiên Giang@2027"),
     *("VuThiQuyen@1990", "muongkhuong@123", "matkhau123456" * 19, "a\n" * 20),
 )
 PASSPHRASES = ("con mèo đi ngủ", "another long password", "Quyên ngắm lá vàng ở Hà Nội")
@@ -28,3 +29,9 @@ def test_generated_passwords_satisfy_every_minimum_length():
         password = generate_password(length)
         assert len(password) >= length
         assert not is_guessable_password(password, NAMES)
+
+
+def test_a_password_works_on_a_keyboard_that_composes_letters_differently():
+    composed, decomposed = (normalize(form, PASSPHRASES[0]) for form in ("NFC", "NFD"))
+    assert verify_password(hash_password(composed), decomposed)
+    assert verify_password(hash_password(decomposed), composed)

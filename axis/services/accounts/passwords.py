@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import base64
 import secrets
+from contextlib import suppress
 from datetime import datetime
 from functools import cache
 from typing import Final
+from unicodedata import normalize
 
 from cryptography.exceptions import InvalidKey
 from cryptography.hazmat.primitives.hashes import SHA1
@@ -59,7 +61,7 @@ def hash_password(password: str) -> str:
     """
     if not MIN_PASSWORD_LENGTH <= len(password) <= MAX_PASSWORD_LENGTH:
         raise PasswordWeakError(least=MIN_PASSWORD_LENGTH)
-    return _hash_with_argon2(password)
+    return _hash_with_argon2(normalize("NFC", password))
 
 
 def verify_password(kept: str | None, password: str) -> bool:
@@ -67,13 +69,13 @@ def verify_password(kept: str | None, password: str) -> bool:
 
     Without a hash the result is False, and the check takes the same time.
     """
-    try:
-        Argon2id.verify_phc_encoded(
-            password[:MAX_PASSWORD_LENGTH].encode(), kept or _get_dummy_hash()
-        )
-    except InvalidKey:
-        return False
-    return kept is not None
+    typed = password[:MAX_PASSWORD_LENGTH]
+    # Keyboards compose Vietnamese letters differently, and older hashes are of the typed form.
+    for spelling in {typed, normalize("NFC", typed)}:
+        with suppress(InvalidKey):
+            Argon2id.verify_phc_encoded(spelling.encode(), kept or _get_dummy_hash())
+            return kept is not None
+    return False
 
 
 def find_totp_step(secret: str, code: str, now: datetime) -> int | None:
