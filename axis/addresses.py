@@ -14,7 +14,10 @@ from typing import Any, Final
 ADDRESS_NAMES: Final = frozenset({"url", "host", "smtp_host", "proxy"})
 _MASK: Final = "***"
 #: A server and its port, which must not be taken for a user and a password before a later ``@``.
-_SERVER: Final = r"\[|(?:localhost|[\w-]{1,63}\.[\w.-]{1,190}):\d{1,5}[/?#]"
+#: That ``@`` is in a parameter's value or deep in the path.
+_SERVER: Final = (
+    r"\[|[\w.-]{1,253}:\d{1,5}(?:(?:/[\w.~%-]{0,256})?\?[\w-]{1,64}=|/[\w.~%-]{0,256}/)"
+)
 _USER: Final = r"[^\s/:?#]{0,256}:"
 _SCHEME: Final = re.compile(r"\s*(?:[A-Za-z][\w+.-]{0,31}://)?")
 _LOGIN: Final = re.compile(rf"(?!{_SERVER})(?:[^/:?#]*:.*|[^/?#]*)@", re.DOTALL)
@@ -24,13 +27,15 @@ _ADDRESS_PARAMETER: Final = re.compile(rf"([?&;]{_PARAMETER})[^&]+", re.IGNORECA
 _PASSWORDS: Final = (
     re.compile(
         rf"(://(?!{_SERVER}|\*\*\*@){_USER})"
-        r"(?!\*\*\*@|\s|\d{1,5}(?:[/:,;.)'\"][^\s@]{0,256})?\s)"  # the address has ended
+        r"(?!\*\*\*@|\s|\d{1,5}(?:[^\w\s@][^\s@]{0,256})?\s)"  # the address has ended
         r"(?:(?!://).){1,1024}(?=@)"
     ),
-    re.compile(r"((?<![^\s\"'=])[\w.-]{1,64}:)(?!//)[^\s=\"']{1,128}(?=@[\w.-]{1,253}:\d)"),
+    re.compile(
+        r"((?<![^\s\"'=“(])[\w.-]{1,64}:)(?!//)[^\s=\"']{1,128}(?=@[\w.-]{1,253}(:\d|/[a-z]))"
+    ),
     re.compile(rf"([?&;]{_PARAMETER})(?!\*\*\*)[^&\s]+", re.IGNORECASE),
     # These messages of urllib and httpx quote the start of a password that contains a "/".
-    re.compile(r"((?:Port could not be cast to integer value as|Invalid port:) )\S.*"),
+    re.compile(r"((?:Port could not be cast to integer value as|Invalid port:) )['\"].*"),
     re.compile(r"(int\(port\)[\s^~]{1,200}ValueError: ).*"),
 )
 

@@ -1,6 +1,7 @@
 """The password of an address appears in no record, log, error or page."""
 
 import logging
+from contextlib import nullcontext
 from dataclasses import replace
 from datetime import UTC, datetime
 from uuid import uuid4
@@ -44,6 +45,7 @@ URLS = [
     f"https://{SERVER}/a?x=1&Password={CANARY}@{CANARY}",
     f"https://an@example.vn:{CANARY}@{SERVER}",
     f"https://an:123/{CANARY}@{SERVER}",
+    *(f"https://nguyen.an:2026{mark}{CANARY}@{SERVER}" for mark in "#/?"),
     f"an:{CANARY}@{SERVER}",
 ]
 
@@ -83,6 +85,23 @@ def test_logs_and_errors_show_the_server_but_not_the_password(form, capsys, monk
 def test_an_address_without_a_password_is_unchanged(url):
     text = f"{url}: lỗi, hãy báo mailto:an@a.vn"
     assert (has_credentials(url), redact_address(url), redact_passwords(text)) == (False, url, text)
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("why", "Đổi sang “https://eoffice.tinh.gov.vn:8443” theo thư it@tinh.gov.vn"),
+        ("why", "Xem http://eoffice:8080/vb?nguoi=an@tinh.gov.vn"),
+        ("why", "Invalid port: 80800"),
+        ("why", f"dùng admin:{CANARY}@vxp.tinh.gov.vn/api"),
+        ("url", f"https://a.vn/?secret={CANARY}"),
+    ],
+)
+def test_an_action_is_refused_exactly_if_it_would_record_a_secret(name, value):
+    fields = {"why": value, "arguments": {}} if name == "why" else {"arguments": {name: value}}
+    with pytest.raises(AxisError) if CANARY in value else nullcontext() as refused:
+        admin_actions.AdminCommand(who="an", role=AdminRole.KEEPER, command="peer add", **fields)
+    assert_hidden(refused and refused.value.facts)
 
 
 def iter_commands_with_an_address():

@@ -8,6 +8,7 @@ approved by another user. An approval is valid for one run with the same effect 
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -20,7 +21,7 @@ import msgspec
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
-from axis.addresses import ADDRESS_NAMES, has_credentials, redact_values
+from axis.addresses import ADDRESS_NAMES, has_credentials, redact_address, redact_values
 from axis.bilingual import BilingualText
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
@@ -98,9 +99,10 @@ class AdminCommand:
     def __post_init__(self) -> None:
         """Refuse credentials in an address, which could never be removed from the ledger."""
         for name, value in {**self.arguments, "why": self.why}.items():
-            if name in ADDRESS_NAMES and has_credentials(str(value)):
+            if name in ADDRESS_NAMES and (has_credentials(str(value)) or "?" in str(value)):
                 code = _ADDRESS_ERRORS.get(self.command, "admin.address-password")
-                raise AxisError(code, field=name, url=str(value))
+                shown = redact_address(str(value))  # any parameter may be a secret
+                raise AxisError(code, field=name, url=re.sub(r"\?.*", "?***", shown))
             if redact_values(value) != value:
                 raise AxisError("admin.address-password", field=name)
 
