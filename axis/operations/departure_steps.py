@@ -14,15 +14,19 @@ import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
 from axis.directory.scope import ProvinceScope
+from axis.formats.spelling import fold_diacritics
 from axis.operations.alerts.recipients import load_mail_settings
 from axis.services.accounts import os_groups
+from axis.services.accounts.departures import find_stored_name
 from axis.settings import Settings
 from axis.store.access import select_issued_credentials
-from axis.store.administrators import list_account_roles, select_admin_actions
+from axis.store.administrators import list_account_roles, select_admin_actions, select_grantees
 from axis.store.console import select_accounts
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.enrollment import select_enrollments
+from axis.store.peers import select_peers
+from axis.store.webhooks import list_webhooks
 from axis.trust.roles import CONSOLE_PREFIX
 
 _TEXTS: Final = {
@@ -53,6 +57,18 @@ _TEXTS: Final = {
     "console-account": BilingualText(
         en="The person saw the initial password and authenticator key of {}. Reset the account.",
         vi="Người này đã thấy mật khẩu ban đầu và khóa xác thực của {}. Hãy cấp lại.",
+    ),
+    "entered-secret": BilingualText(
+        en="The person entered the secret for {}. Have its issuer replace it.",
+        vi="Người này đã nhập thông tin xác thực của {}. Hãy đề nghị bên cấp thay mới.",
+    ),
+    "webhook": BilingualText(
+        en="The person chose the webhook address of the system {}. Check it.",
+        vi="Người này đã đặt địa chỉ webhook của hệ thống {}. Hãy kiểm tra lại.",
+    ),
+    "grantees": BilingualText(
+        en="The person gave access to these accounts: {}. Check that they belong to other people.",
+        vi="Người này đã cấp quyền cho các tài khoản: {}. Hãy kiểm tra ai đang sử dụng chúng.",
     ),
     "namesake": BilingualText(
         en="The account {} is a separate one. Remove it too if it belongs to the same person.",
@@ -91,10 +107,14 @@ def list_remaining_steps(
         steps += _iter_machine_steps(name)
         steps += _iter_setting_steps(load_mail_settings(engine, settings), name)
     with transaction(engine) as connection:
+        name = find_stored_name(connection, name)
         owned = scope.list_owned_systems(load_latest_directory(connection)) if scope else None
         for system_id, command in _iter_issued_credentials(connection, name, now):
             if owned is None or system_id in owned:
                 steps.append(RemainingStep("credential", system_id, command))
+        steps += (
+            s for s in _iter_connections(connection, name) if owned is None or s.subject in owned
+        )
         return [*steps, *_iter_account_steps(connection, name, scope)]
 
 
@@ -163,6 +183,20 @@ def _iter_issued_credentials(
         yield system_id, f"axis system provision {quote(system_id)} --rotate --yes"
 
 
+def _iter_connections(connection: sa.Connection, name: str) -> Iterator[RemainingStep]:
+    """Yield the connections to other servers that a person has set up."""
+    acts = select_admin_actions(connection, who=name, command=("peer add", "alert set"), limit=None)
+    given = [act.arguments for act in acts if not act.failure]
+    # A later change may have kept the secret, so the person's own action decides.
+    links = {str(each.get("system_id")) for each in given}
+    subjects = {peer.system_id for peer in select_peers(connection) if peer.system_id in links}
+    subjects |= {f"SMTP {each['smtp_host']}" for each in given if each.get("smtp_user")}
+    yield from (RemainingStep("entered-secret", subject) for subject in sorted(subjects))
+    for webhook in list_webhooks(connection):
+        if webhook.set_by == name:
+            yield RemainingStep("webhook", webhook.system_id)
+
+
 def _iter_account_steps(
     connection: sa.Connection, name: str, scope: ProvinceScope | None
 ) -> Iterator[RemainingStep]:
@@ -173,5 +207,11 @@ def _iter_account_steps(
             command = f"axis console account reset {quote(other.name)}"
             yield RemainingStep("console-account", other.name, command)
     names = {*(a.name for a in accounts), *(() if scope else list_account_roles(connection))}
-    for similar in sorted(key for key in names - {name} if key.casefold() == name.casefold()):
+    granted = {key.removeprefix(CONSOLE_PREFIX) for key in select_grantees(connection, name)}
+    granted |= {other.name for other in accounts if other.created_by == name and not other.password}
+    if grantees := sorted(granted & names - {name}):
+        yield RemainingStep("grantees", ", ".join(grantees))
+    for similar in sorted(
+        key for key in names - {name} if fold_diacritics(key) == fold_diacritics(name)
+    ):
         yield RemainingStep("namesake", similar, f"axis admin remove {quote(similar)}")

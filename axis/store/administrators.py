@@ -95,6 +95,12 @@ def has_held_roles(connection: sa.Connection, accounts: Collection[str]) -> bool
     return connection.scalar(query.limit(1)) is not None
 
 
+def select_grantees(connection: sa.Connection, by: str) -> set[str]:
+    """Return the accounts that still hold a role which a person has granted."""
+    c = ADMINISTRATOR.c
+    return {*connection.scalars(sa.select(c.account).where(c.given_by == by, c.taken_at.is_(None)))}
+
+
 def save_departure(connection: sa.Connection, name: str, *, by: str, now: datetime) -> None:
     """Record that the access of an operating system account has ended."""
     upsert_record(connection, _name_departure(name), {"at": now.isoformat(), "by": by})

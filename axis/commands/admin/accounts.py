@@ -332,6 +332,7 @@ def _decide_request(
     session: CommandSession, request_id: UUID, *, approved: bool, why: str | None, as_json: bool
 ) -> None:
     from axis.services.accounts.admin_actions import decide_approval_request
+    from axis.services.accounts.departures import end_approved_access
     from axis.services.accounts.os_account import get_os_account
 
     request = decide_approval_request(
@@ -343,6 +344,11 @@ def _decide_request(
         why=why,
         now=datetime.now(UTC),
     )
+    ended = None
+    if approved and request.command == "admin remove" and request.form:  # as its form promises
+        ended = end_approved_access(
+            session.engine, session.settings, session.sealer, request, now=datetime.now(UTC)
+        )
     if as_json:
         answer = "approved" if approved else "refused"
         print_json_object({"id": request.id, "command": request.command, "answer": answer})
@@ -354,6 +360,10 @@ def _decide_request(
         command=request.command,
         who=request.who,
     )
+    if ended:
+        print_message("the access of {account} has ended", account=ended.name)
+    elif approved:
+        print_message("nothing changes until {who} carries out the request", who=request.who)
 
 
 def _print_roles(account: str, roles: Collection[AdminRole], *, as_json: bool) -> None:

@@ -71,7 +71,7 @@ def with_confirmation(command: click.Command, words: str) -> click.Command:
     def callback(*arguments: Any, **values: Any) -> Any:
         context = click.get_current_context()
         if not (context.meta.get(_YES_META_KEY) or values.get("dry_run")):
-            _prompt_for_confirmation(context, translate(warning).format_map(context.params), words)
+            _prompt_for_confirmation(context, translate(warning).format_map(context.params))
         return original_callback(*arguments, **values)
 
     wrapped.callback = callback
@@ -86,10 +86,10 @@ def _store_yes_flag(context: click.Context, parameter: click.Parameter, value: b
     return value
 
 
-def _prompt_for_confirmation(context: click.Context, says: str, words: str) -> None:
+def _prompt_for_confirmation(context: click.Context, says: str) -> None:
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
-        message = translate("{says} Nothing was changed. To confirm, run `axis {words} --yes`.")
-        raise click.UsageError(message.format(says=says, words=words), context)
+        message = translate("{says} Nothing was changed. To confirm, add `--yes` to the command.")
+        raise click.UsageError(message.format(says=says), context)
     from axis.commands.support.output import print_line
 
     print_line(says, err=True)

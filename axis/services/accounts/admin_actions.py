@@ -28,6 +28,7 @@ from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, LedgerEntry, StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
 from axis.services.accounts.approvers import (
+    get_removed_name,
     is_needed_nominee,
     is_related_approver,
     is_removal_without_approver,
@@ -258,6 +259,8 @@ def decide_approval_request(
             raise AxisError(
                 "admin.own-request", account=who, request=str(request_id), role=request.role.value
             )
+        if not approved and get_removed_name(request) == who:
+            raise AxisError("admin.own-removal", account=who)
         command = "admin approve" if approved else "admin refuse"
         arguments = {"request": str(request_id), "digest": request.digest.hex()}
         invocation = AdminCommand(

@@ -62,12 +62,18 @@ def is_needed_nominee(connection: sa.Connection, request: ApprovalRequest, name:
     return all(is_related_approver(connection, request, key) for key in others)
 
 
+def get_removed_name(request: ApprovalRequest) -> str | None:
+    """Return the name of the person whose account a request would remove."""
+    key = {"admin remove": "account", "console account remove": "name"}.get(request.command)
+    return key and str(request.arguments.get(key, "")).removeprefix(CONSOLE_PREFIX)
+
+
 def is_removal_without_approver(connection: sa.Connection, request: ApprovalRequest) -> bool:
     """Return whether a request removes a person, and no third administrator could decide it.
 
     Root may then decide it. That gives root nothing new, because root can assume any name.
     """
-    name = str(request.arguments.get("account", "")).removeprefix(CONSOLE_PREFIX)
+    name = get_removed_name(request)
     return request.command == "admin remove" and all(
         key.removeprefix(CONSOLE_PREFIX) == name or is_related_approver(connection, request, key)
         for key in list_national_administrators(connection)

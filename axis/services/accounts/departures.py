@@ -7,8 +7,10 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
+from unicodedata import normalize
 from urllib.parse import quote
 from uuid import UUID
 
@@ -16,7 +18,13 @@ import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
 from axis.errors import AxisError
-from axis.services.accounts.admin_actions import APPROVAL_LIFETIME, describe_role_change
+from axis.services.accounts.admin_actions import (
+    APPROVAL_LIFETIME,
+    AdminCommand,
+    begin_approved_action,
+    describe_role_change,
+    note_failure,
+)
 from axis.services.accounts.approvers import require_other_administrator
 from axis.services.accounts.os_groups import ADMIN_GROUP, is_machine_account, list_os_groups
 from axis.settings import Settings
@@ -26,6 +34,7 @@ from axis.store.review import get_acting_scope, review_change
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole, list_console_roles
 
 if TYPE_CHECKING:
+    from axis.ledger.entry import EntrySealer
     from axis.trust.effects import RightChange
 
 #: A folder in the home with an empty file for each departure, for use while the database is down.
@@ -83,10 +92,53 @@ def end_access(
     return departure
 
 
+def end_approved_access(
+    engine: sa.Engine,
+    settings: Settings,
+    sealer: EntrySealer,
+    request: administrators.ApprovalRequest,
+    *,
+    now: datetime,
+) -> Departure:
+    """Carry out a departure that was requested in the console, with the requester's rights.
+
+    Raises:
+        AxisError: ``admin.request-lapsed``: its effect is no longer the approved one.
+    """
+    from axis.directory.scope import build_province_scope  # slow to import for every command
+    from axis.services.accounts.guard import EffectGuard
+    from axis.store.directory import load_latest_directory
+
+    fields = {key: getattr(request, key) for key in ("who", "role", "command", "arguments", "why")}
+    command = AdminCommand(**fields, is_console=True)
+    guard = EffectGuard(console_account=request.who, command=command, now=now)
+    with transaction(engine) as connection:
+        requester = console.find_account(connection, request.who)
+        if requester is None or requester.removed_at or requester.created_at > request.at:
+            raise AxisError("admin.request-lapsed")
+        if province := requester.office_id:
+            guard.scope = build_province_scope(load_latest_directory(connection), province, now)
+    account = request.arguments["account"]
+    apply = partial(end_access, engine, settings, account, by=request.who, now=now)
+    digest = effect.digest if (effect := guard.rehearse(apply)) else b""
+    with note_failure(engine):
+        begin_approved_action(engine, sealer, replace(command, effect=digest), now=now)
+        with guard.expect(digest):
+            return apply()
+
+
+def find_stored_name(connection: sa.Connection, account: str) -> str:
+    """Return a person's name as it is stored, however a keyboard has composed its letters."""
+    name = account.removeprefix(CONSOLE_PREFIX)
+    spellings = (name, normalize("NFC", name), normalize("NFD", name))
+    return next((each for each in spellings if console.find_account(connection, each)), name)
+
+
 def _plan_departure(
     connection: sa.Connection, settings: Settings, account: str, by: str, now: datetime
 ) -> Departure:
-    name = account.removeprefix(CONSOLE_PREFIX)
+    name = find_stored_name(connection, account)
+    is_person = not account.startswith(CONSOLE_PREFIX)
     roles = administrators.list_account_roles(connection)
     record = console.find_account(connection, name)
     has_departed = administrators.has_departed(connection, name)
@@ -98,7 +150,7 @@ def _plan_departure(
         raise AxisError("admin.last", account=name)
     require_other_administrator(connection, name)
     # A province chooses the names of its accounts, and must not lock out a namesake on the server.
-    is_on_server = name in roles or (name == account and get_acting_scope() is None)
+    is_on_server = name in roles or (is_person and get_acting_scope() is None)
     since = now - APPROVAL_LIFETIME
     administrators.list_pending_approvals(connection, since=since, lock=True)  # awaits decisions
     unused = administrators.list_unused_approvals(connection, since=since)
@@ -124,14 +176,14 @@ def _depends_on_person(request: administrators.ApprovalRequest, name: str) -> bo
 
 
 def _describe_departure(departure: Departure) -> Iterator[RightChange]:
-    """Yield the effect. It omits the requests, or the person could make its approval lapse."""
+    """Yield the effect. Its keys omit what the person could change to void an approval."""
     from axis.trust.effects import RightChange  # slow to import for every command
 
     name, record = departure.name, departure.console_account
     office_ids = (record.office_id,) if record and record.office_id else ()
     is_national = not office_ids or departure.ends_commands or is_machine_account(name)
     for right in describe_role_change(name, set(departure.roles), set()):
-        yield replace(right, office_ids=office_ids, is_national=is_national)
+        yield replace(right, key=name, office_ids=office_ids, is_national=is_national)
     if record or departure.ends_commands or (departure.requests and not departure.roles):
         yield RightChange(
             commands=("admin remove", "console account remove") if record else ("admin remove",),

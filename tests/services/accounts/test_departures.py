@@ -139,6 +139,20 @@ def test_one_of_two_administrators_is_replaced_with_the_help_of_root(run):
     assert list_warnings(run) == []
 
 
+def test_the_person_can_neither_refuse_the_removal_nor_void_its_approval(run):
+    run.env["AXIS_PEOPLE_TWO_PERSONS"] = '["admin remove"]'
+    key = request(run, "hoa", *REMOVE)
+    assert run.refusal("nam", "admin", "refuse", key, "--why", "no").code == "admin.own-removal"
+    run.done("root", "admin", "approve", key)
+    run.done("nam", "admin", "add", "nam", "--all")
+    assert "keeper" in run.done("hoa", *REMOVE)[0]["revoked_roles"]
+
+
+def test_a_name_is_found_however_its_letters_are_composed(run):
+    run.done("hoa", "console", "account", "add", "le\u0302", "--role", "auditor", "--openid")
+    assert run.done("hoa", "admin", "remove", "lê", "--yes")[0]["console_account_removed"]
+
+
 def test_nobody_closes_the_console_account_of_an_administrator_alone(run):
     run.done("hoa", "console", "account", "add", "nam", "--role", "registrar", "--openid")
     require_approval(run)

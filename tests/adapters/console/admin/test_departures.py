@@ -1,5 +1,6 @@
 """After a departure, the console answers the person as it answers a stranger."""
 
+import json
 import os
 import re
 from uuid import uuid4
@@ -11,6 +12,7 @@ from adapters.console.pages import PAGE_ROUTES
 from tests.support import two_provinces as two
 from tests.support.admin_console import Client
 from tests.support.commands import call
+from tests.support.ports import REFUSING
 
 LEAVE = "/admin/account/revoke-roles"
 
@@ -90,3 +92,26 @@ def test_the_person_may_approve_the_departure_but_an_account_named_root_may_not(
     assert two.post(root, path, decision="approve").codes == ["admin.not-permitted"]
     two.post(nam, path, decision="approve")
     assert not is_signed_in(nam)
+
+
+@pytest.mark.parametrize("province", [None, two.H41])
+def test_an_approval_on_the_command_line_carries_out_the_form(console, province):
+    hoa, nam = (console.sign_in(name, province=province) for name in ("hoa", "nam"))
+    console.require_approval("admin")
+    assert hoa.preview(LEAVE, account="nam").confirm().status == 202
+    key = json.loads(call(console.axis, "admin", "requests", "--json").stdout)["id"]
+    assert call(console.axis, "admin", "approve", key).exception is None
+    assert not is_signed_in(nam)
+
+
+def test_the_remaining_steps_name_links_mail_servers_and_second_accounts(console):
+    nam = console.sign_in("nam")
+    nam.carry_out("/admin/peer/add", url="https://vxp.invalid", vxp_system_id="x", secret="s")
+    mail = {"mail_to": "a@a.invalid", "mail_from": "b@a.invalid", "smtp_host": "127.0.0.1"}
+    nam.carry_out(
+        "/admin/alert/set", **mail, smtp_port=str(REFUSING), smtp_user="b", smtp_password="p"
+    )
+    nam.carry_out("/admin/account/add", name="nam2", kind="auditor", openid="on")
+    result = json.loads(call(console.axis, "admin", "remove", "nam", "--yes", "--json").stdout)
+    kinds = [step["kind"] for step in result["remaining"]]
+    assert kinds == ["recipients", "entered-secret", "entered-secret", "grantees"]
