@@ -12,7 +12,8 @@ from adapters.console import ledger
 from axis.services.recovery.stop import record_restore
 from axis.workers.notary.process import sequence_pending_entries
 from tests.adapters.console.troubles import FOREIGN_ACCOUNT, FOREIGN_SYSTEM, Troubles
-from tests.support.documents import H14
+from tests.support.admin_console import AdminConsole
+from tests.support.documents import H14, H41
 from tests.support.restorable_axis import state_gap
 
 
@@ -24,10 +25,12 @@ def unpack(content: bytes) -> dict[str, bytes]:
 def test_an_auditor_downloads_and_verifies_the_logs_before_and_after_a_gap(
     own_troubles: Troubles, tmp_path: Path
 ) -> None:
-    axis, auditor, run = own_troubles.world.axis, own_troubles.users["auditor"], own_troubles.run
+    axis, run = own_troubles.world.axis, own_troubles.run
     record_restore(axis.engine, axis.settings, is_proven=False, now=own_troubles.world.now)
     state_gap(axis)
     sequence_pending_entries(axis.engine, axis.settings)
+    console = AdminConsole(axis, None, own_troubles.users["auditor"].app)
+    auditor = console.sign_in("later", "auditor", province=H41)  # a restore ends all sessions
     rows = auditor.get("/ledger").find("//section[@aria-labelledby='logs']//tbody/tr")
     logs = [row.findtext("th") for row in rows]
     assert int(logs[0]) == int(logs[1]) + 100
