@@ -6,6 +6,7 @@ service nothing new, or be confirmed by root. Root confirms a whole file by owni
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import pwd
@@ -101,6 +102,8 @@ def write_record(backup: BackupFolder, config: Path | None) -> None:
         record = {"home": record["home"]} if values["home"][1]() else {}
     elif config:
         record["modified"] = str(config.stat().st_mtime)
+        # A reader cannot test a guessed password, because the share lacks the file's recipient.
+        record["sha256"] = hashlib.sha256(config.read_bytes()).hexdigest()
     record |= {"account": backup.service.pw_name, "settings": str(config or "")}
     record["data"] = _find_data_folder(backup) or known.get("data", "")
     if record != known:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import fcntl
+import hashlib
 import os
 import pwd
 import shutil
@@ -220,7 +221,8 @@ def _require_confirmed(
         require(confirmation.parse_file_values(content, config))
         # The service can make any file look left over, so root must have seen a newer one.
         is_roots = config.exists() and not can_change(backup.service, config)
-        if is_roots and config.stat().st_mtime >= float(record.get("modified", 0)):
+        is_altered = record.get("sha256") not in (None, hashlib.sha256(content).hexdigest())
+        if is_altered or (is_roots and config.stat().st_mtime >= float(record.get("modified", 0))):
             newest = files.list_versions(backup.path, "config")[-1]
             raise AxisError("backup.unconfirmed", values=f"{config} ← {str(newest)!r}")
 

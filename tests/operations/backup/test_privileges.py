@@ -111,10 +111,12 @@ def test_no_path_in_the_settings_directs_root(site, capsys, target, is_lost):
             site.run("backup")
 
 
-def test_a_forged_version_does_not_replace_the_settings_of_root(site):
+def test_a_saved_version_replaces_only_older_settings_of_root(site):
     shutil.chown(site.config, "root")
     assert site.run("backup") == "ok"
-    shell(site, "rm home/salt.key; (cat etc/axis.toml; echo '# x') > backup/files/config/9Z")
+    shell(site, "cp etc/axis.toml earlier; echo '# x' >> etc/axis.toml")
+    assert site.run("backup") == "ok"
+    shell(site, "rm home/salt.key; cp earlier etc/axis.toml")
     assert site.run("restore", site.backup, "--yes") == "backup.unconfirmed"
     os.utime(site.config, (0, 0))  # a spare machine has really kept an earlier file
     assert site.run("restore", site.backup, "--yes") == "ok"
@@ -194,3 +196,14 @@ def test_no_program_or_library_can_return_to_root(site):
 def test_a_backup_path_adds_nothing_to_a_unit(folder):
     with pytest.raises(AxisError):
         build_override("[Service]\nReadWritePaths=/srv/backup\n", Path(folder))
+
+
+def test_the_service_cannot_drop_an_approval_rule_from_the_saved_settings(site):
+    site.config.write_text(site.config.read_text() + '\n[people]\ntwo_persons = ["cert"]\n')
+    shell(site, f"chown root:{SERVICE.pw_gid} etc/axis.toml; chmod 640 etc/axis.toml")
+    assert site.run("backup") == "ok"
+    shell(site, "rm -r etc home")
+    edit(saved := max(site.backup.glob("files/config/*")), '["cert"]', "[]")
+    assert site.run("restore", site.backup, "--yes", has_config=False) == "backup.unconfirmed"
+    edit(saved, "[]", '["cert"]')
+    assert site.run("restore", site.backup, "--yes", has_config=False) == "ok"
