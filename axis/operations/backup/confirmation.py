@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 import sqlalchemy as sa
 
@@ -39,10 +39,11 @@ LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
 SYSTEM_FOLDERS: Final = ("/boot", "/dev", "/etc", "/opt", "/proc", "/root", "/run", "/sys", "/usr")
 #: In the backup folder: the values that root has last worked with.
 _RECORD: Final = "installation.json"
-#: Other options of a database URL can load a library, or change the role.
+#: Other options of a database URL can load a library, or change the role. Values are plain,
+#: because they reach root's files and programs.
 _HARMLESS_OPTION: Final = re.compile(
-    r"(host|port|target_session_attrs|\w+_timeout|keepalives\w*|application_name)=.*"
-    r"|ssl(mode|cert|key|rootcert|crl)=[^:]*"
+    r"(host|port|target_session_attrs|\w+_timeout|keepalives\w*|application_name)=[\w./,: -]*"
+    r"|ssl(mode|cert|key|rootcert|crl)=[\w./ -]*"
 )
 
 
@@ -172,6 +173,17 @@ def _list_values(
         ),
         "[database] server": ("" if is_sqlite else f"{host}:{port}", is_known_server),
         "[database] role": (url.username or "", is_own_role),
+        "[database] name": (
+            "" if is_sqlite else url.database or "",
+            lambda: re.fullmatch(r"[\w-]+", str(url.database)),
+        ),
+        **{
+            f"[{name}] url": (
+                "".join(c for c in unquote(text) if not c.isprintable()),
+                lambda: False,
+            )
+            for name, text in (("database", settings.database_url), ("amqp", settings.amqp.url))
+        },
         "[database] options": (
             " ".join(re.sub(r"(?s)password=.*", "password", option) for option in options),
             lambda: all(map(_HARMLESS_OPTION.fullmatch, options)),

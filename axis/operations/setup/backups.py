@@ -173,15 +173,21 @@ def _query(statement: str) -> str:
     )
 
 
-def _stream_wal(backup: BackupFolder) -> None:
-    database_url = backup.settings.database_url
-    url, cluster = sa.make_url(database_url), find_cluster(database_url)
-    variables = {"PGPORT": url.port or 5432, "PGHOST": None if cluster else url.host}
-    variables |= {} if cluster else {"PGUSER": url.username, "PGPASSWORD": url.password}
+def build_connection_file(database_url: str, *, is_local: bool) -> str:
+    """Return the variables for PostgreSQL's tools, as both systemd and root's shell read them."""
+    url = sa.make_url(database_url)
+    variables = {"PGPORT": url.port or 5432, "PGHOST": None if is_local else url.host}
+    variables |= {} if is_local else {"PGUSER": url.username, "PGPASSWORD": url.password}
     variables |= {f"PG{k.upper()}": str(v) for k, v in url.query.items() if k.startswith("ssl")}
+    named = {k: str(v) for k, v in variables.items() if v and re.fullmatch("[A-Z_]+", k)}
+    return _HEADER + "".join(f"{name}={shlex.quote(value)}\n" for name, value in named.items())
+
+
+def _stream_wal(backup: BackupFolder) -> None:
     if not CONNECTION_FILE.exists() or CONNECTION_FILE.read_text().startswith(_HEADER):
-        lines = (f"{k}={shlex.quote(str(v))}\n" for k, v in variables.items() if v)
-        write_durably(CONNECTION_FILE, "".join((_HEADER, *lines)).encode(), mode=0o600)
+        url = backup.settings.database_url
+        text = build_connection_file(url, is_local=bool(find_cluster(url)))
+        write_durably(CONNECTION_FILE, text.encode(), mode=0o600)
     run_program("systemctl", "stop", "axis-wal")
     if is_stream_broken(backup, _query):
         restart_stream(backup, _query)

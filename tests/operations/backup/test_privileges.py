@@ -12,12 +12,13 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 
 from axis.errors import AxisError
 from axis.operations.doctor.runner import run_checks
-from axis.operations.setup.backups import build_override
+from axis.operations.setup.backups import build_connection_file, build_override
 from axis.privileges import act_as
 from axis.settings import load_settings
 from axis.trust.token_access import reset_library
@@ -139,7 +140,13 @@ def test_no_manifest_names_a_target_or_an_account(site, capsys):
 
 
 @pytest.mark.parametrize(
-    "url", ["postgres@localhost/a", "axis@127.0.0.1:1/a", "axis@/a?sslkey=/a.so:b"]
+    "url",
+    [
+        "postgres@localhost/a",
+        "axis@127.0.0.1:1/a",
+        "axis@/a?sslkey=/a.so:b",
+        *("axis@/a?sslcrl%3D$(id)x=1", "axis:a%0Ab@/a", "axis@/a;b"),
+    ],
 )
 def test_the_service_chooses_no_database_for_the_account_of_postgresql(site, url):
     if not shell(site, "getent passwd postgres || true"):
@@ -207,3 +214,11 @@ def test_the_service_cannot_drop_an_approval_rule_from_the_saved_settings(site):
     assert site.run("restore", site.backup, "--yes", has_config=False) == "backup.unconfirmed"
     edit(saved, "[]", '["cert"]')
     assert site.run("restore", site.backup, "--yes", has_config=False) == "ok"
+
+
+@pytest.mark.parametrize("text", ["=$(>a)x", "`>a`", "';>a;'", '";>a;"', "\n>a\n", "\\';>a #"])
+def test_no_part_of_a_database_url_runs_in_the_shell_of_root(tmp_path, text):
+    url = "postgresql://{0}:{0}@db/a?sslcrl{0}=1&sslcert={0}".format(quote(text, safe=""))
+    script = build_connection_file(url, is_local=False) + 'printf %s "$PGPASSWORD"'
+    assert subprocess.check_output(["sh", "-ec", script], cwd=tmp_path, text=True) == text
+    assert not list(tmp_path.iterdir())
