@@ -10,7 +10,7 @@ import click
 
 from axis import VIETNAM_TIMEZONE
 from axis.commands.backup import add_recovery_key_option, prepare_process
-from axis.commands.support.output import print_message
+from axis.commands.support.output import print_message, print_refusal
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
@@ -89,6 +89,8 @@ def restore(
         account=plan.backup.service.pw_name,
         path=settings.path(""),
     )
+    for path in plan.lost_keys:
+        print_refusal(AxisError("backup.key-missing", path=str(path)).refusal, session.lang)
     if not yes:
         print_message("nothing was changed; add --yes to restore")
         return

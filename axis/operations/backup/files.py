@@ -51,6 +51,8 @@ _TRANSIENT_NAMES: Final = (
     *("agents", "bench", "chaos", "cluster", "demo", "ready"),
 )
 _CHANGING_NAMES: Final = (INCOMING_FOLDER, UPLOADS_FOLDER, "checkpoint")
+#: A lost machine cannot write a damaged manifest again, so it has a second copy.
+_MANIFEST_NAMES: Final = ("manifest.json", "manifest.copy.json")
 #: The limit for all files in the home that no setting accounts for, such as a peer's token.
 _OTHER_FILES_BYTES: Final = 16 * 1024 * 1024
 #: Allows for a file server whose clock differs, and for coarse file times.
@@ -69,13 +71,17 @@ class BackupManifest(msgspec.Struct, frozen=True):
 
 def read_manifest(path: Path) -> BackupManifest:
     """Return the manifest of the backup in a folder, which is empty before the first copy."""
-    file = path / "files/manifest.json"
-    try:
-        return msgspec.json.decode(file.read_bytes(), type=prepare_struct_type(BackupManifest))
-    except FileNotFoundError:
-        return BackupManifest()
-    except (msgspec.DecodeError, UnicodeError) as error:
-        raise AxisError("backup.damaged", path=str(file), reason=str(error)) from error
+    damage = None
+    for file in (path / "files" / name for name in _MANIFEST_NAMES):
+        try:
+            return msgspec.json.decode(file.read_bytes(), type=prepare_struct_type(BackupManifest))
+        except FileNotFoundError:
+            continue
+        except (msgspec.DecodeError, UnicodeError) as error:
+            damage = AxisError("backup.damaged", path=str(file), reason=str(error))
+    if damage:
+        raise damage
+    return BackupManifest()
 
 
 def get_backup_name(backup: BackupFolder, path: Path) -> str:
@@ -174,7 +180,8 @@ def back_up_files(
         manifest = BackupManifest(
             started_at, backup.service.pw_name, str(config or ""), names, writer.compute_tag(b"")
         )
-        write_durably(backup.files / "manifest.json", msgspec.json.encode(manifest))
+        for name in _MANIFEST_NAMES:
+            write_durably(backup.files / name, msgspec.json.encode(manifest))
         backup.record_success("files")
 
 
@@ -200,6 +207,12 @@ def iter_missing_files(
         is_withheld = settings.is_drill and b"PRIVATE KEY-----" in content
         if not is_withheld or target == settings.path(settings.gateway.tls_key):
             yield target, content
+
+
+def list_lost_keys(backup: BackupFolder) -> list[str]:
+    """Return the names of the keys that the manifest lists, but of which no copy is left."""
+    keys = (name for name in read_manifest(backup.path).names if is_secret_name(Path(name)))
+    return [name for name in keys if not list_versions(backup.path, name)]
 
 
 def restore_files(backup: BackupFolder, locate: Callable[[str], Path]) -> None:

@@ -192,12 +192,14 @@ def _prune_content(backup: BackupFolder, oldest: str) -> None:
 
 
 def _check_versions(backup: BackupFolder, key: RecoveryKey | None) -> None:
+    writer = files.create_version_writer(backup)
     for version in list_all_versions(backup.path):
-        if not is_intact(version):
+        # Anyone can encrypt to the public half, so the content must also match the file's name.
+        if not is_intact(version) or (
+            key and not writer.find_copies(read_version(version, key), [version])
+        ):
             reason = str(version.relative_to(backup.path))
             raise AxisError("backup.damaged", path=str(backup.path), reason=reason)
-        if key:
-            read_version(version, key)
 
 
 @contextmanager

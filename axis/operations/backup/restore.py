@@ -58,6 +58,7 @@ class RestorePlan:
     #: the WAL folder has a later stream, which no generation connects with this one
     has_later_wal: bool = False
     saved_settings: bytes = field(default=b"", repr=False)  #: the confirmed content of ``config``
+    lost_keys: tuple[Path, ...] = ()  #: neither the machine nor the backup has them
 
 
 def plan_restore(
@@ -114,6 +115,10 @@ def plan_restore(
         backup.sqlite = BackupFolder(path, build_drill_settings(settings, DrillMarker())).sqlite
     elif settings.is_drill:
         raise AxisError("backup.drill-home", path=str(settings.path("")))
+    with act_as(writer):
+        unsaved = [_locate(settings, each) for each in files.list_lost_keys(backup)]
+    with act_as(service):
+        lost_keys = tuple(each for each in unsaved if not os.path.lexists(each))
     _require_readable(backup, writer, is_drill=is_drill)
     backup.require_separate(backup.base)
     limit = until.astimezone(UTC).strftime(TIMESTAMP_FORMAT) if until else "Z"
@@ -137,6 +142,7 @@ def plan_restore(
         is_drill=is_drill,
         has_later_wal=has_later_wal,
         saved_settings=content,
+        lost_keys=lost_keys,
     )
 
 

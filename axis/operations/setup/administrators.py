@@ -28,10 +28,14 @@ def list_administrators() -> set[str]:
     Setup must not ask for a person who has left, unless the machine is new and has nobody yet.
     """
     names = {*_list_pending(), *grp.getgrnam(ADMIN_GROUP).gr_mem}
-    if names:
-        with suppress(OSError), act_as(pwd.getpwnam("axis")):
-            names.update(path.name for path in (HOME / DEPARTED_FOLDER).iterdir())
-    return names
+    return names and names | list_departed()
+
+
+def list_departed() -> set[str]:
+    """Return the people whose departure this machine or its backup has seen."""
+    with suppress(OSError, KeyError), act_as(pwd.getpwnam("axis")):
+        return {path.name for path in (HOME / DEPARTED_FOLDER).iterdir()}
+    return set()
 
 
 def create_os_accounts(names: Sequence[str] | None) -> None:
@@ -83,7 +87,8 @@ def grant_roles(show: Callable[[dict[str, str]], None]) -> list[str]:
 
 
 def _list_pending() -> list[str]:
-    return _PENDING.read_text().split() if _PENDING.exists() else []
+    names = _PENDING.read_text().split() if _PENDING.exists() else []
+    return [name for name in names if name not in list_departed()]
 
 
 def _list_rows(*words: str) -> list[dict[str, Any]]:

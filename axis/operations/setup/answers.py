@@ -26,6 +26,7 @@ from axis.formats.bounded import SMALL_FILE_BYTES, check_file_size
 from axis.formats.spelling import fold_diacritics
 from axis.operations.backup.confirmation import SYSTEM_FOLDERS
 from axis.operations.backup.share import probe_folder
+from axis.operations.setup.administrators import list_departed
 from axis.privileges import act_as, can_replace
 from axis.settings import Settings
 from axis.trust.certificates import parse_certificates
@@ -64,6 +65,8 @@ def parse_administrators(text: str) -> tuple[str, ...]:
     names = tuple(text.replace(",", " ").split())
     is_valid = len(names) == len(set(names)) == 2
     for name in names:
+        if name in list_departed():
+            raise AxisError("setup.administrator-departed", account=name)
         is_valid &= bool(re.fullmatch(r"[a-z][a-z0-9_.-]{0,31}", name))
         with suppress(KeyError, ValueError):
             account = pwd.getpwnam(name)
@@ -133,7 +136,7 @@ def require_same_answers(
         "--backup": backup and folder and Path(backup).resolve() != settings.path(folder).resolve(),
         "--admins": len(administrators) > 1
         and given["admins"]
-        and {*parse_administrators(given["admins"])} - administrators,
+        and {*given["admins"].replace(",", " ").split()} - administrators,
         "--database-url": given["database_url"] not in (None, settings.database.url),
         "--amqp-url": given["amqp_url"] not in (None, settings.amqp.url),
     }

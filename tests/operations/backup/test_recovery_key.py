@@ -229,3 +229,23 @@ def test_a_secret_key_in_the_settings_is_refused_without_being_quoted():
     with pytest.raises(AxisError) as refused:
         parse_settings(b'[backup]\nrecipient = "AGE-SECRET-KEY-1Q"', {}, source="axis.toml")
     assert refused.value.facts == {"problem": "backup.recipient"}
+
+
+def test_a_verification_with_the_key_finds_other_content_under_a_valid_name(site):
+    key = change_key(site)
+    assert site.run("backup") == "ok"
+    forged = pyrage.encrypt(b"# no rules", [read_recovery_key(key).to_public()])
+    (saved := max(site.backup.glob("files/config/*"))).write_bytes(forged)
+    saved.rename(f"{str(saved)[:-20]}{hashlib.sha256(forged).hexdigest()[:16]}.age")
+    assert site.run("backup", "verify", "--recovery-key", key) == "backup.damaged"
+
+
+def test_a_restore_survives_a_damaged_manifest_and_names_a_missing_key(site):
+    key = change_key(site)
+    assert site.run("backup") == "ok"
+    home, _ = lose_machine(site)
+    (site.backup / "files/manifest.json").write_text("{")
+    shutil.rmtree(site.backup / "files/home/access.key")
+    assert restore(site, key) == "ok"
+    assert site.output.count("backup.key-missing") == 1
+    assert home.keys() - read_tree(site.home).keys() == {"access.key"}

@@ -9,8 +9,10 @@ from uuid import uuid4
 
 import pytest
 
+from axis.errors import AxisError
 from axis.operations.doctor.runner import run_checks
 from axis.operations.setup import administrators as setup
+from axis.operations.setup.answers import parse_administrators
 from axis.services.installation.key_files import write_key_file
 from axis.settings import DatabaseSettings, Settings
 from axis.store import administrators
@@ -168,6 +170,9 @@ def test_setup_does_not_ask_for_the_person_again_except_on_a_new_machine(run, mo
     assert setup.list_administrators() == {"hoa", "nam"}
     members.clear()
     assert setup.list_administrators() == set()
+    with pytest.raises(AxisError) as refused:
+        parse_administrators("hoa,nam")
+    assert refused.value.code == "setup.administrator-departed"
 
 
 @pytest.mark.parametrize(("issuer", "warnings"), [("hoa", 1), ("nam", 0)])
