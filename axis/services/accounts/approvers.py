@@ -10,7 +10,12 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.services.accounts.os_account import has_os_account
-from axis.store.administrators import ApprovalRequest, list_account_roles, save_account_roles
+from axis.store.administrators import (
+    ApprovalRequest,
+    list_account_roles,
+    save_account_roles,
+    select_grantees,
+)
 from axis.store.console import find_account, select_accounts
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role, list_console_roles
 
@@ -73,10 +78,12 @@ def is_removal_without_approver(connection: sa.Connection, request: ApprovalRequ
 
     Root may then decide it. That gives root nothing new, because root can assume any name.
     """
-    name = get_removed_name(request)
+    name = get_removed_name(request) or ""
+    appointed = select_grantees(connection, name)  # the person must not choose the only approver
     return request.command == "admin remove" and all(
         key.removeprefix(CONSOLE_PREFIX) == name or is_related_approver(connection, request, key)
         for key in list_national_administrators(connection)
+        if key not in appointed
     )
 
 

@@ -145,6 +145,7 @@ def test_the_person_can_neither_refuse_the_removal_nor_void_its_approval(run):
     run.env["AXIS_PEOPLE_TWO_PERSONS"] = '["admin remove"]'
     key = request(run, "hoa", *REMOVE)
     assert run.refusal("nam", "admin", "refuse", key, "--why", "no").code == "admin.own-removal"
+    run.done("nam", "admin", "add", "lan", "--all")
     run.done("root", "admin", "approve", key)
     run.done("nam", "admin", "add", "nam", "--all")
     assert "keeper" in run.done("hoa", *REMOVE)[0]["revoked_roles"]
