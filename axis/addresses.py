@@ -16,7 +16,7 @@ _MASK: Final = "***"
 #: A server and its port, which must not be taken for a user and a password before a later ``@``.
 #: That ``@`` is in a parameter's value or deep in the path.
 _SERVER: Final = (
-    r"\[|[\w.-]{1,253}:\d{1,5}(?:(?:/[\w.~%-]{0,256})?\?[\w-]{1,64}=|/[\w.~%-]{0,256}/)"
+    r"\[|[\w.-]{1,253}:\d{1,5}(?:(?:/[\w.~%-]{0,256})?\?[\w-]{1,64}=|/(?!\d)[\w.~%-]{0,256}/)"
 )
 _USER: Final = r"[^\s/:?#]{0,256}:"
 _SCHEME: Final = re.compile(r"\s*(?:[A-Za-z][\w+.-]{0,31}://)?")

@@ -46,6 +46,7 @@ URLS = [
     f"https://an@example.vn:{CANARY}@{SERVER}",
     f"https://an:123/{CANARY}@{SERVER}",
     *(f"https://nguyen.an:2026{mark}{CANARY}@{SERVER}" for mark in "#/?"),
+    f"https://an:12/05/{CANARY}@{SERVER}",
     f"an:{CANARY}@{SERVER}",
 ]
 
@@ -94,6 +95,7 @@ def test_an_address_without_a_password_is_unchanged(url):
         ("why", "Xem http://eoffice:8080/vb?nguoi=an@tinh.gov.vn"),
         ("why", "Invalid port: 80800"),
         ("why", f"dùng admin:{CANARY}@vxp.tinh.gov.vn/api"),
+        ("url", f"https://an:12/may/{CANARY}@a.vn"),
         ("url", f"https://a.vn/?secret={CANARY}"),
     ],
 )

@@ -100,9 +100,10 @@ class AdminCommand:
     def __post_init__(self) -> None:
         """Refuse credentials in an address, which could never be removed from the ledger."""
         for name, value in {**self.arguments, "why": self.why}.items():
-            if name in ADDRESS_NAMES and (has_credentials(str(value)) or "?" in str(value)):
+            if name in ADDRESS_NAMES and (has_credentials(str(value)) or {*"?@"} & {*str(value)}):
                 code = _ADDRESS_ERRORS.get(self.command, "admin.address-password")
-                shown = redact_address(str(value))  # any parameter may be a secret
+                # Any parameter may be a secret, and a password may look like a port and a path.
+                shown = re.sub(r"(?s)(^\w+://|^).*@", r"\1***@", redact_address(str(value)))
                 raise AxisError(code, field=name, url=re.sub(r"\?.*", "?***", shown))
             if redact_values(value) != value:
                 raise AxisError("admin.address-password", field=name)
