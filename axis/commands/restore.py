@@ -89,6 +89,8 @@ def restore(
         account=plan.backup.service.pw_name,
         path=settings.path(""),
     )
+    if plan.config and plan.config.exists():
+        print_message("the newest saved settings replace {path}", path=plan.config)
     for path in plan.lost_keys:
         print_refusal(AxisError("backup.key-missing", path=str(path)).refusal, session.lang)
     if not yes:

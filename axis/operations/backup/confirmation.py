@@ -189,6 +189,10 @@ def _list_values(
             lambda: all(map(_HARMLESS_OPTION.fullmatch, options)),
         ),
         "[amqp] account": (f"{broker.username}{broker.path}", is_own_broker),
+        "[hub] management": (  # setup makes a missing user of this name RabbitMQ's administrator
+            manager := urlsplit(settings.hub.management).username or "",
+            lambda: manager == broker.username or broker.hostname not in LOOPBACK,
+        ),
         "[notary] key": (library, lambda: not can_change(service, Path(library))),
         "files": (
             " ".join(path.name for path in beside),

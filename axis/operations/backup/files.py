@@ -74,7 +74,9 @@ def read_manifest(path: Path) -> BackupManifest:
     damage = None
     for file in (path / "files" / name for name in _MANIFEST_NAMES):
         try:
-            return msgspec.json.decode(file.read_bytes(), type=prepare_struct_type(BackupManifest))
+            found = msgspec.json.decode(file.read_bytes(), type=prepare_struct_type(BackupManifest))
+            if found.names:
+                return found
         except FileNotFoundError:
             continue
         except (msgspec.DecodeError, UnicodeError) as error:

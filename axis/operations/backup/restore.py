@@ -95,7 +95,9 @@ def plan_restore(
         is_known = record or config == confirmation.CONFIG or _is_roots_own(manifest, writer)
         if must_confirm and not (is_known or can_replace(writer, config)):
             raise AxisError("backup.unconfirmed", values=f"AXIS_CONFIG = {named!r}")
-    is_lost = bool(saved and config and (not config.exists() or _is_left_over(saved, config, read)))
+    is_lost = bool(
+        saved and config and (not config.exists() or _is_left_over(saved, config, read, record))
+    )
     content = read(saved[-1]) if is_lost else b""
     variables = list_settings_variables()
     settings = (
@@ -221,7 +223,14 @@ def _require_confirmed(
     )
     unused = ["home"] if can_replace(backup.service, backup.settings.path("")) else []
     require(
-        backup.settings, unused=[*unused, "[backup] path", "[amqp] account", "[database] server"]
+        backup.settings,
+        unused=[
+            *unused,
+            "[backup] path",
+            "[amqp] account",
+            "[hub] management",
+            "[database] server",
+        ],
     )
     if content and not can_replace(backup.service, config):  # root is going to own the file
         require(confirmation.parse_file_values(content, config))
@@ -233,13 +242,17 @@ def _require_confirmed(
             raise AxisError("backup.unconfirmed", values=f"{config} ← {str(newest)!r}")
 
 
-def _is_left_over(saved: list[Path], config: Path, read: Callable[[Path], bytes]) -> bool:
+def _is_left_over(
+    saved: list[Path], config: Path, read: Callable[[Path], bytes], record: dict[str, str]
+) -> bool:
     """Return whether a machine without production has an earlier version of the settings."""
     settings = load_settings(config)
     if settings.path(settings.notary.salt_key).exists() and not settings.is_drill:
         return False
     with act_as_owner(config):
         content = config.read_bytes()
+    if hashlib.sha256(content).hexdigest() == record.get("sha256"):
+        return False  # root has last worked with this file, whatever the service has saved since
     for version in saved[:-1]:
         with suppress(AxisError):  # a damaged earlier version must not prevent the restore
             if read(version) == content:

@@ -105,7 +105,7 @@ def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
 
 
 def _require_confirmed(backup: BackupFolder, config: Path) -> None:
-    unused, settings = ["home", "[amqp] account", "files"], backup.settings
+    unused, settings = ["home", "[amqp] account", "[hub] management", "files"], backup.settings
     # Root's variables choose the server. Without a password, root's would be sent to the URL's.
     is_chosen = "PGSERVICE" in os.environ or os.environ.get("PGHOST", "::1") not in LOOPBACK
     if is_chosen and urlsplit(settings.database_url).password:

@@ -222,3 +222,19 @@ def test_no_part_of_a_database_url_runs_in_the_shell_of_root(tmp_path, text):
     script = build_connection_file(url, is_local=False) + 'printf %s "$PGPASSWORD"'
     assert subprocess.check_output(["sh", "-ec", script], cwd=tmp_path, text=True) == text
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("options", [[], ["--trust-settings"]])
+def test_a_forged_version_does_not_replace_the_settings_from_the_safe(site, options):
+    shutil.chown(site.config, "root")
+    assert site.run("backup") == "ok"
+    shell(site, "rm home/salt.key; (cat etc/axis.toml; echo '# x') > backup/files/config/9Z")
+    assert site.run("restore", site.backup, "--yes", *options) == "ok"
+    assert "# x" not in site.config.read_text()
+
+
+def test_the_service_appoints_no_administrator_of_the_broker(site):
+    site.config.unlink()
+    with max(site.backup.glob("files/config/*")).open("a") as file:
+        file.write('\n[hub]\nmanagement = "http://other:x@127.0.0.1:1"\n')
+    assert site.run("restore", site.backup, "--yes") == "backup.unconfirmed"

@@ -240,11 +240,12 @@ def test_a_verification_with_the_key_finds_other_content_under_a_valid_name(site
     assert site.run("backup", "verify", "--recovery-key", key) == "backup.damaged"
 
 
-def test_a_restore_survives_a_damaged_manifest_and_names_a_missing_key(site):
+@pytest.mark.parametrize("damage", ["{", "{}"])
+def test_a_restore_survives_a_damaged_manifest_and_names_a_missing_key(site, damage):
     key = change_key(site)
     assert site.run("backup") == "ok"
     home, _ = lose_machine(site)
-    (site.backup / "files/manifest.json").write_text("{")
+    (site.backup / "files/manifest.json").write_text(damage)
     shutil.rmtree(site.backup / "files/home/access.key")
     assert restore(site, key) == "ok"
     assert site.output.count("backup.key-missing") == 1
