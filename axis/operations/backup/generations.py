@@ -192,12 +192,14 @@ def _prune_content(backup: BackupFolder, oldest: str) -> None:
 
 
 def _check_versions(backup: BackupFolder, key: RecoveryKey | None) -> None:
-    writer = files.create_version_writer(backup)
+    has_salt = backup.settings.path(backup.settings.notary.salt_key).exists()
+    writer = files.create_version_writer(backup) if has_salt else None
     for version in list_all_versions(backup.path):
-        # Anyone can encrypt to the public half, so the content must also match the file's name.
-        if not is_intact(version) or (
-            key and not writer.find_copies(read_version(version, key), [version])
-        ):
+        if (is_valid := is_intact(version)) and key:
+            content = read_version(version, key)
+            # Anyone can encrypt to the public half, so the content must also match the file's name.
+            is_valid = writer is None or bool(writer.find_copies(content, [version]))
+        if not is_valid:
             reason = str(version.relative_to(backup.path))
             raise AxisError("backup.damaged", path=str(backup.path), reason=reason)
 
