@@ -105,9 +105,13 @@ def verify_generation(
             raise AxisError("backup.empty", path=str(backup.path))
         generation = generations[-1]
         try:
-            files.back_up_files(backup, config, is_full=True)
+            with act_as(backup.service):
+                has_keys = backup.settings.path(backup.settings.notary.salt_key).exists()
+            if has_keys:  # a machine without them can still learn how far the WAL reaches
+                files.back_up_files(backup, config, is_full=True)
             with backup.open_files():
-                _check_versions(backup, recovery_key)
+                if has_keys:
+                    _check_versions(backup, recovery_key)
                 # The WAL must reach the last signed entry. An SQLite generation ends earlier.
                 signed = None if backup.sqlite else files.find_last_signed_size(backup)
             scratch = stack.enter_context(_open_scratch_folder(backup.base))
@@ -192,13 +196,12 @@ def _prune_content(backup: BackupFolder, oldest: str) -> None:
 
 
 def _check_versions(backup: BackupFolder, key: RecoveryKey | None) -> None:
-    has_salt = backup.settings.path(backup.settings.notary.salt_key).exists()
-    writer = files.create_version_writer(backup) if has_salt else None
+    writer = files.create_version_writer(backup)
     for version in list_all_versions(backup.path):
         if (is_valid := is_intact(version)) and key:
             content = read_version(version, key)
             # Anyone can encrypt to the public half, so the content must also match the file's name.
-            is_valid = writer is None or bool(writer.find_copies(content, [version]))
+            is_valid = bool(writer.find_copies(content, [version]))
         if not is_valid:
             reason = str(version.relative_to(backup.path))
             raise AxisError("backup.damaged", path=str(backup.path), reason=reason)
