@@ -181,6 +181,7 @@ def test_an_upgrade_takes_the_settings_from_the_service_unless_they_direct_root(
         for job in ("", "-verify", "-repair"):
             guest.follow(f"systemctl start axis-backup{job}\n")
         check_health(guest, ["axis"])
+        guest.follow("systemctl stop axis-backup-repair.timer\n")  # it would restart axis-wal
         guest.follow("systemctl stop axis-wal\napt-get install /mnt/packages/next/*.deb\n")
         guest.follow("pg_restore -f /dev/null /var/backups/axis/*Z/axis.dump\n")
         check_health(guest, ["axis"])
