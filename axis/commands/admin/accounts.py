@@ -363,7 +363,9 @@ def _decide_request(
     if ended:
         print_message("the access of {account} has ended", account=ended.name)
     elif approved:
-        print_message("nothing changes until {who} carries out the request", who=request.who)
+        print_message(
+            "nothing has changed yet; {who} must now carry out the request", who=request.who
+        )
 
 
 def _print_roles(account: str, roles: Collection[AdminRole], *, as_json: bool) -> None:

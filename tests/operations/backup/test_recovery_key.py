@@ -246,7 +246,7 @@ def test_a_restore_survives_a_damaged_manifest_and_names_a_missing_key(site, dam
     assert site.run("backup") == "ok"
     home, _ = lose_machine(site)
     (site.backup / "files/manifest.json").write_text(damage)
-    shutil.rmtree(site.backup / "files/home/access.key")
+    shutil.rmtree(site.backup / "files/home" / "access.key")
     assert restore(site, key) == "ok"
     assert site.output.count("backup.key-missing") == 1
     assert home.keys() - read_tree(site.home).keys() == {"access.key"}
