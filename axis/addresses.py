@@ -70,6 +70,20 @@ def has_credentials(url: str) -> bool:
     return bool(_split_login(url)[1] or _ADDRESS_PARAMETER.search(url))
 
 
+def is_plain_address(url: str) -> bool:
+    """Return whether an address has no part that could be a secret.
+
+    Any parameter may be one, and a password may look like a port and a path.
+    """
+    return not (has_credentials(url) or "?" in url or "@" in url)
+
+
+def redact_refused_address(url: str) -> str:
+    """Replace every part that :func:`is_plain_address` refuses with ``***``."""
+    shown = re.sub(r"(?s)(^\w+://|^).*@", rf"\1{_MASK}@", redact_address(url))
+    return re.sub(r"\?.*", f"?{_MASK}", shown)
+
+
 def get_server_name(url: str) -> str:
     """Return the host and port of an address, whose other parts may be secret or malformed."""
     return re.split(r"[/?#\\]", _split_login(url)[2], maxsplit=1)[0][:200]

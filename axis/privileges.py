@@ -31,9 +31,14 @@ def is_root() -> bool:
     return (os.getresuid()[2] if sys.platform == "linux" else os.getuid()) == 0
 
 
+def has_login_shell(account: struct_passwd) -> bool:
+    """Return whether an account's shell lets a person sign in."""
+    return not account.pw_shell.endswith(("nologin", "false"))
+
+
 def is_system_account(account: struct_passwd) -> bool:
     """Return whether an account belongs to a service instead of a person."""
-    return account.pw_uid < 1000 or account.pw_shell.endswith(("nologin", "false"))
+    return account.pw_uid < 1000 or not has_login_shell(account)
 
 
 def get_account(uid: int, gid: int) -> struct_passwd:

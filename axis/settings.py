@@ -493,10 +493,14 @@ def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:
     home = os.environ.get("AXIS_HOME", Settings().home)
     try:
         chosen = path or find_settings_file()
-        second = chosen.with_name(RUNNING_SETTINGS_FILE) if chosen and not anew else None
-        with act_as_owner(chosen, second):
+        running_path = chosen.with_name(RUNNING_SETTINGS_FILE) if chosen and not anew else None
+        with act_as_owner(chosen, running_path):
             text = read_form_bytes(chosen) if chosen else b""
-            running = second.read_text(encoding="utf-8") if second and second.exists() else ""
+            running = (
+                running_path.read_text(encoding="utf-8")
+                if running_path and running_path.exists()
+                else ""
+            )
             source = str(chosen or "the environment")
             return parse_settings(text, variables, source=source, running=running)
     except OSError as error:

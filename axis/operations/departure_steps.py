@@ -16,6 +16,7 @@ from axis.bilingual import BilingualText
 from axis.directory.scope import ProvinceScope
 from axis.formats.spelling import fold_diacritics
 from axis.operations.alerts.recipients import load_mail_settings
+from axis.privileges import has_login_shell
 from axis.services.accounts import os_groups
 from axis.services.accounts.departures import find_stored_name
 from axis.settings import Settings
@@ -129,7 +130,7 @@ def _iter_machine_steps(name: str) -> Iterator[RemainingStep]:
             yield RemainingStep("group", group, f"usermod -g users {user}")
         elif group in groups:
             yield RemainingStep("group", group, f"gpasswd -d {user} {group}")
-    if is_enabled := os_groups.has_login_shell(account):
+    if is_enabled := has_login_shell(account):
         command = f"usermod --lock --expiredate 1 --shell /usr/sbin/nologin {user}"
         yield RemainingStep("os-account", name, command)
     if is_enabled or _has_processes(account.pw_uid):  # systemd hides them from the console

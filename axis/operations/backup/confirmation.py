@@ -30,9 +30,9 @@ from axis.operations.backup.folder import (
     list_named_paths,
 )
 from axis.privileges import act_as, can_change, can_replace, find_owner, is_root
+from axis.services.accounts.os_groups import SERVICE_ACCOUNT
 from axis.settings import Settings
 
-ACCOUNT: Final = "axis"
 CONFIG: Final = Path("/etc/axis/axis.toml")
 HOME: Final = Path("/var/lib/axis")
 LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
@@ -154,12 +154,15 @@ def _list_values(
 
     def is_own_role() -> bool:
         given = connection.get("PGUSER"), connection.get("PGPASSWORD", "?")
-        return url.username in (ACCOUNT, service.pw_name) or (url.username, url.password) == given
+        return (
+            url.username in (SERVICE_ACCOUNT, service.pw_name)
+            or (url.username, url.password) == given
+        )
 
     def is_own_broker() -> bool:
         is_local = broker.netloc.rpartition("@")[2].removesuffix(":5672") in LOOPBACK
         is_default = settings.amqp.url == Settings().amqp.url
-        return not is_local or is_default or broker.username == broker.path[1:] == ACCOUNT
+        return not is_local or is_default or broker.username == broker.path[1:] == SERVICE_ACCOUNT
 
     def has_files() -> bool:
         with act_as(service):
@@ -203,7 +206,7 @@ def _list_values(
 
 def _is_own_home(home: Path, service: pwd.struct_passwd) -> bool:
     """Return whether a home is the service's for good. Its owner tells root whom to act as."""
-    is_standard = (service.pw_name, home) == (ACCOUNT, HOME)
+    is_standard = (service.pw_name, home) == (SERVICE_ACCOUNT, HOME)
     return is_standard or (find_owner(home) == service and not can_replace(service, home))
 
 

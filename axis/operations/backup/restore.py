@@ -36,6 +36,7 @@ from axis.operations.backup.versions import RecoveryKey, compute_key_id, get_key
 from axis.operations.backup.wal import list_segments
 from axis.privileges import act_as, act_as_owner, can_change, can_replace, find_owner, is_root
 from axis.services.accounts.os_account import has_os_account
+from axis.services.accounts.os_groups import SERVICE_ACCOUNT
 from axis.services.installation.resources import open_body_store, upgrade_database, use_database
 from axis.services.recovery.stop import record_restore
 from axis.settings import Settings, list_settings_variables, load_settings, parse_settings
@@ -187,7 +188,7 @@ def _require_readable(backup: BackupFolder, writer: pwd.struct_passwd, *, is_dri
 
 def _is_roots_own(manifest: files.BackupManifest, writer: pwd.struct_passwd) -> bool:
     """Return whether the backup is of a trial that root runs without any service account."""
-    return manifest.owner == writer.pw_name == "root" and not has_os_account(confirmation.ACCOUNT)
+    return manifest.owner == writer.pw_name == "root" and not has_os_account(SERVICE_ACCOUNT)
 
 
 def _find_service(
@@ -199,7 +200,7 @@ def _find_service(
 ) -> pwd.struct_passwd:
     """Return the account that the manifest names, if this machine or root's record agrees."""
     account = find_account(manifest.owner)
-    usual = confirmation.ACCOUNT if has_os_account(confirmation.ACCOUNT) else writer.pw_name
+    usual = SERVICE_ACCOUNT if has_os_account(SERVICE_ACCOUNT) else writer.pw_name
     if must_confirm and account.pw_name != record.get("account", usual):
         raise AxisError("backup.unconfirmed", values=f"owner={manifest.owner!r}")
     return account

@@ -56,7 +56,7 @@ def probe_folder(
         ids = (os.geteuid(), os.getegid(), *os.getgroups()) if is_root() and os.geteuid() else ()
         words = (sys.executable, "-IS", probe.__file__, str(folder), mount, role, *map(str, ids))
         null = subprocess.DEVNULL
-        with act_as(ROOT_ACCOUNT if ids else None):  # the child changes its account by itself
+        with act_as(ROOT_ACCOUNT if ids else None):  # the child process drops its privileges
             child = subprocess.Popen(words, stdin=null, stdout=subprocess.PIPE, stderr=null)
         try:
             return _decode(child.communicate(timeout=timeout_s)[0])

@@ -7,6 +7,7 @@ from collections.abc import Collection
 
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.privileges import has_login_shell
 from axis.services.accounts import os_groups
 from axis.services.accounts.approvers import list_issuers, list_national_administrators
 from axis.store.administrators import list_account_roles
@@ -43,6 +44,5 @@ def _list_usable(names: Collection[str]) -> set[str]:
     return {
         name
         for name, entry in known.items()
-        if os_groups.has_login_shell(entry)
-        and not groups.isdisjoint(os_groups.list_os_groups(name))
+        if has_login_shell(entry) and not groups.isdisjoint(os_groups.list_os_groups(name))
     }

@@ -8,7 +8,6 @@ approved by another user. An approval is valid for one run with the same effect 
 from __future__ import annotations
 
 import hashlib
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -21,7 +20,7 @@ import msgspec
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
-from axis.addresses import ADDRESS_NAMES, has_credentials, redact_address, redact_values
+from axis.addresses import ADDRESS_NAMES, is_plain_address, redact_refused_address, redact_values
 from axis.bilingual import BilingualText
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
@@ -100,11 +99,9 @@ class AdminCommand:
     def __post_init__(self) -> None:
         """Refuse credentials in an address, which could never be removed from the ledger."""
         for name, value in {**self.arguments, "why": self.why}.items():
-            if name in ADDRESS_NAMES and (has_credentials(str(value)) or {*"?@"} & {*str(value)}):
+            if name in ADDRESS_NAMES and not is_plain_address(str(value)):
                 code = _ADDRESS_ERRORS.get(self.command, "admin.address-password")
-                # Any parameter may be a secret, and a password may look like a port and a path.
-                shown = re.sub(r"(?s)(^\w+://|^).*@", r"\1***@", redact_address(str(value)))
-                raise AxisError(code, field=name, url=re.sub(r"\?.*", "?***", shown))
+                raise AxisError(code, field=name, url=redact_refused_address(str(value)))
             if redact_values(value) != value:
                 raise AxisError("admin.address-password", field=name)
 

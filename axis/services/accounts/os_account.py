@@ -8,6 +8,7 @@ from getpass import getuser
 from pathlib import Path
 
 from axis.privileges import find_owner, is_system_account
+from axis.services.accounts.os_groups import find_os_account
 
 _is_service = False  #: whether this process runs as the installation's service account
 
@@ -55,13 +56,4 @@ def assume_service_account(home: str, config: Path | None = None) -> None:
 
 def has_os_account(name: str) -> bool:
     """Return whether this machine is known to have an account with a name."""
-    if name == get_os_account():
-        return True
-    if os.name != "posix":
-        return False
-    import pwd
-
-    try:
-        return bool(pwd.getpwnam(name))
-    except (KeyError, ValueError):
-        return False
+    return name == get_os_account() or find_os_account(name) is not None

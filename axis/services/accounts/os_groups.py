@@ -6,6 +6,8 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from axis.privileges import is_system_account
+
 if TYPE_CHECKING:
     from pwd import struct_passwd
 
@@ -46,11 +48,6 @@ def has_admin_group() -> bool:
     return False
 
 
-def has_login_shell(account: struct_passwd) -> bool:
-    """Return whether an account's shell lets a person sign in."""
-    return not account.pw_shell.endswith(("nologin", "false"))
-
-
 def is_machine_account(name: str) -> bool:
     """Return whether a name is that of root or of the service, which run commands without roles."""
     if name in ("root", SERVICE_ACCOUNT):
@@ -58,4 +55,4 @@ def is_machine_account(name: str) -> bool:
     account = find_os_account(name)
     if account is None or account.pw_uid != os.getuid():
         return False
-    return account.pw_uid < 1000 or not has_login_shell(account)
+    return is_system_account(account)
