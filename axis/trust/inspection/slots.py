@@ -27,10 +27,14 @@ class PrioritySlotPool(Generic[T]):
         self._common = count - kept  #: free slots available to non-urgent work
         self._condition = threading.Condition()
 
+    def has_free_slot(self, *, urgent: bool) -> bool:
+        """Return whether :meth:`take` would return at once at this moment."""
+        return bool(self._free and (urgent or self._common))
+
     def take(self, *, urgent: bool) -> T | None:
         """Wait for a free slot, take it, and return the object in it."""
         with self._condition:
-            self._condition.wait_for(lambda: self._free and (urgent or self._common))
+            self._condition.wait_for(lambda: self.has_free_slot(urgent=urgent))
             self._common -= not urgent
             return self._free.pop()
 

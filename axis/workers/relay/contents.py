@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from concurrent.futures import Executor, Future, wait
+import threading
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future
 from dataclasses import dataclass
-from typing import Final
+from typing import Generic, TypeVar
 
 from axis.broker.notices import IntakeNotice
 from axis.envelope.package import MessageTypeReader
@@ -18,37 +19,32 @@ from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.relay.isolation import UNREAD_FILE_CODE
 from axis.workers.relay.stages import StageTimer
 
+T = TypeVar("T")
+
 #: None stands for a package that was over the size limit, and an error for one that is unreadable.
 InspectionResult = PackageInspection | Refusal | AxisError | None
 
-#: How long an open transaction waits for its packages to be stored. It holds locks meanwhile.
-MAX_COMMIT_DELAY_S: Final = 0.25
 
+class DeferredCall(Generic[T]):
+    """A call that is made once, by the first thread that has time for it or needs its result."""
 
-class PendingWrites:
-    """Writes of carried packages that continue while their batch is recorded."""
+    def __init__(self, function: Callable[[], T]) -> None:
+        self._function = function
+        self._outcome: Future[T] = Future()
+        self._claim = threading.Lock()
 
-    def __init__(self) -> None:
-        self._writes: list[Future[None]] = []
+    def run(self) -> None:
+        """Make the call unless it has been started, and keep its result or error."""
+        if self._claim.acquire(blocking=False):
+            try:
+                self._outcome.set_result(self._function())
+            except BaseException as error:
+                self._outcome.set_exception(error)
 
-    def add(self, write: Future[None]) -> None:
-        """Add a write that has been started."""
-        self._writes.append(write)
-
-    def require_stored(self) -> None:
-        """Wait briefly for the writes, and raise an error unless all packages are durable.
-
-        Raises:
-            TimeoutError: the body store is slow; the writes continue.
-            AxisError: a package cannot be stored.
-        """
-        wait(self._writes, timeout=MAX_COMMIT_DELAY_S)
-        for write in self._writes:
-            write.result(timeout=0)
-
-    def wait_until_done(self) -> bool:
-        """Wait for the writes, however long they take, and return whether all succeeded."""
-        return all(write.exception() is None for write in wait(self._writes).done)
+    def result(self) -> T:
+        """Return the call's result, or raise its error."""
+        self.run()
+        return self._outcome.result()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,32 +53,32 @@ class PackageContents:
 
     bodies: BodyStore
     inspectors: PackageInspectors
-    writer: Executor  #: stores carried packages and checks reference data during an inspection
     urgent: bool
+    writer: object = None  #: unused; accepted for programs of earlier releases
 
     def inspect_and_store(
         self,
         notices: Sequence[IntakeNotice],
         types: MessageTypeReader,
         stages: StageTimer,
-        writes: PendingWrites | None = None,
+        meanwhile: Callable[[], None] = lambda: None,
     ) -> list[InspectionResult]:
         """Return a result for each notice, once all packages are durable in the body store.
 
-        If ``writes`` is given, the results are returned earlier, and the caller must wait for the
-        writes. After a crash, the notices are redelivered and their packages are stored again.
+        While another process inspects the packages, this thread stores them and calls
+        ``meanwhile``. After a crash, the notices are redelivered and their packages stored again.
 
         Raises:
             AxisError: the carried packages cannot be stored, or nothing can be inspected now.
         """
-        if all(notice.content is None for notice in notices):
-            return self._inspect(notices, types, stages)
-        storing = self.writer.submit(self._store, notices, stages)
-        if writes is not None:
-            writes.add(storing)
-            return self._inspect(notices, types, stages)
+        storing = DeferredCall(lambda: self._store(notices, stages))
+
+        def use_waiting_time() -> None:
+            storing.run()
+            meanwhile()
+
         try:
-            return self._inspect(notices, types, stages)
+            return self._inspect(notices, types, stages, meanwhile=use_waiting_time)
         finally:
             storing.result()  # also after an error, because a package that is set aside is needed
 
@@ -101,12 +97,17 @@ class PackageContents:
         stages: StageTimer,
         *,
         by_file: bool = True,
+        meanwhile: Callable[[], None] = lambda: None,
     ) -> list[InspectionResult]:
         with stages.stage("read"):
             found = self._locate(notices, by_file=by_file and self.inspectors.reads_files)
         readable = [each for each in found if isinstance(each, bytes | PackageFile)]
         with stages.stage("examine"):
-            inspected = iter(self.inspectors.inspect_packages(readable, types, urgent=self.urgent))
+            inspected = iter(
+                self.inspectors.inspect_packages(
+                    readable, types, urgent=self.urgent, meanwhile=meanwhile
+                )
+            )
         results: list[InspectionResult] = []
         for notice, each in zip(notices, found, strict=True):
             result = next(inspected) if isinstance(each, bytes | PackageFile) else each

@@ -88,6 +88,7 @@ class PackageInspectors:
         types: MessageTypeReader = EDXML_ONLY_READER,
         *,
         urgent: bool = False,
+        meanwhile: Callable[[], None] = lambda: None,
     ) -> list[PackageInspection | Refusal]:
         """Inspect packages and return an inspection result or a refusal for each.
 
@@ -95,12 +96,13 @@ class PackageInspectors:
             bodies: the packages; files only if :attr:`reads_files` is true.
             types: parsers for message types beyond edXML's own.
             urgent: may use the process that is reserved for urgent packages.
+            meanwhile: see :meth:`InspectionProcessPool.submit_many`.
 
         Raises:
             AxisError: ``examine.unavailable``: no process can be started now (fault OUTAGE).
         """
         if self._pool is not None:
-            return self._pool.submit_many(bodies, types, urgent=urgent)
+            return self._pool.submit_many(bodies, types, urgent=urgent, meanwhile=meanwhile)
         return self._inspect_in_process(cast("Sequence[bytes]", bodies), types)
 
     def warm(self, types: MessageTypeReader) -> None:

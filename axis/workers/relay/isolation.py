@@ -42,9 +42,6 @@ _FORKSERVER_CONTEXT: Final = multiprocessing.get_context("forkserver")
 _PRELOAD_MODULES: Final = ["axis.workers.relay.isolation"]
 _ENVIRONMENT_LOCK: Final = threading.Lock()
 _START_TIMEOUT_S: Final = 60.0  #: seconds after which a process that is not ready has failed
-_PIPE_BUFFER_BYTES: Final = (
-    64 * 1024
-)  #: bytes that fit in a pipe; larger payloads are sent by a thread
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,6 +120,7 @@ class InspectionProcessPool:
         types: MessageTypeReader = EDXML_ONLY_READER,
         *,
         urgent: bool = False,
+        meanwhile: Callable[[], None] = lambda: None,
     ) -> list[PackageInspection | Refusal]:
         """Inspect several packages in one process, and return the results in order.
 
@@ -132,13 +130,18 @@ class InspectionProcessPool:
         A batch is much cheaper than single packages. If the process dies, each package is inspected
         again on its own, and a package that kills its process again is refused.
 
+        ``meanwhile`` is called whenever this thread would otherwise wait for a process. It must
+        not raise an error.
+
         Raises:
             AxisError: ``examine.unavailable``: no process can be started now.
             AxisError: with fault AXIS, if the inspection itself is broken.
         """
         if not bodies:
             return []
-        results = self._inspect(bodies, types, urgent)
+        if not self._idle.has_free_slot(urgent=urgent):
+            meanwhile()
+        results = self._inspect(bodies, types, urgent, meanwhile=meanwhile)
         if not isinstance(results, _ProcessFailure):
             return results
         if len(bodies) > 1:
@@ -154,6 +157,7 @@ class InspectionProcessPool:
         urgent: bool,
         *,
         anew: bool = False,
+        meanwhile: Callable[[], None] = lambda: None,
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         """Inspect packages in an idle process from the pool.
 
@@ -167,7 +171,7 @@ class InspectionProcessPool:
                 inspector = None
             if inspector is None:
                 inspector = self._start(types)
-            result = inspector.inspect_packages(bodies)
+            result = inspector.inspect_packages(bodies, meanwhile)
         except BaseException:
             self._discard(inspector)
             self._idle.give(None, urgent=urgent)
@@ -262,7 +266,7 @@ class _InspectionProcess:
         self.types: Final = types.digest
         self._pipe, other = _FORKSERVER_CONTEXT.Pipe()
         with socket.socket(fileno=os.dup(self._pipe.fileno())) as end:
-            # A process that does not read must not block the sending thread forever.
+            # A process that does not read must not block the relay forever.
             longest = struct.pack("ll", math.ceil(budget.wall_s), 0)
             end.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, longest)
         self._process: ForkServerProcess = _FORKSERVER_CONTEXT.Process(
@@ -285,49 +289,27 @@ class _InspectionProcess:
         return self._left <= 0
 
     def inspect_packages(
-        self, bodies: Sequence[bytes | PackageFile]
+        self, bodies: Sequence[bytes | PackageFile], meanwhile: Callable[[], None]
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         """Inspect packages in the subprocess and return the results.
 
         If the process dies, the reason is returned instead.
         """
         self._left -= len(bodies)
-        sender = None
-        if sum(len(body) for body in bodies if isinstance(body, bytes)) > _PIPE_BUFFER_BYTES:
-            sender = threading.Thread(target=self._send, args=(bodies,), daemon=True)
-            sender.start()
-        else:
-            self._send(bodies)
-        try:
-            return self._receive_results(len(bodies))
-        except BaseException:
-            self._left = 0
-            raise
-        finally:
-            if self._left <= 0:
-                self._process.kill()  # also stops the sending thread
-            if sender is not None:
-                sender.join(30)
-
-    def _send(self, bodies: Sequence[bytes | PackageFile]) -> None:
         try:
             self._pipe.send([len(body) if isinstance(body, bytes) else body for body in bodies])
             if piped := [body for body in bodies if isinstance(body, bytes)]:
                 self._pipe.send_bytes(b"".join(piped))
-        except OSError:
-            return  # the process has ended; the code that reads its response handles it
-
-    def _receive_results(
-        self, expected: int
-    ) -> list[PackageInspection | Refusal] | _ProcessFailure:
-        try:
+            meanwhile()
             if self._pipe.poll(self._budget.wall_s):
-                return self._decode_results(self._pipe.recv_bytes(), expected)
-            return self._retire(f"the time limit of {self._budget.wall_s:g} s was exceeded")
+                return self._decode_results(self._pipe.recv_bytes(), len(bodies))
+        except BlockingIOError:
+            pass  # the process does not read
         except (EOFError, OSError):
             self._process.join(5)
             exitcode = self._process.exitcode
             return self._retire(_describe_exit_code(exitcode), is_sure=exitcode == -signal.SIGXCPU)
+        return self._retire(f"the time limit of {self._budget.wall_s:g} s was exceeded")
 
     def _decode_results(
         self, payload: bytes, expected: int

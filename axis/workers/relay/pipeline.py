@@ -12,7 +12,7 @@ import dataclasses
 import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
-from concurrent.futures import Future
+from concurrent.futures import Executor
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -52,7 +52,7 @@ from axis.store.errors import DatabaseUnavailableError
 from axis.store.pending_packages import mark_packages_set_aside
 from axis.trust.inspection.inspect import PackageInspection
 from axis.workers.relay.batches import BatchOutcome, SetAsidePackage, ValidatedBatch
-from axis.workers.relay.contents import PackageContents, PendingWrites
+from axis.workers.relay.contents import DeferredCall, PackageContents
 from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.relay.stages import StageTimer
 from axis.workers.relay.telemetry import report_batch_telemetry
@@ -87,6 +87,7 @@ class RelayPipeline:
     have_queues: Callable[[frozenset[str]], Awaitable[None]]  #: declares missing system queues
     clock: Callable[[], datetime]
     urgent: bool = False  #: True for the express lane, which never waits for the normal lane
+    thread: Executor | None = None  #: the lane's worker thread; by default, the event loop's pool
     #: Deliveries whose notices RabbitMQ has confirmed; :meth:`flush` records them later.
     offered: list[UUID] = field(default_factory=list)
 
@@ -104,8 +105,8 @@ class RelayPipeline:
         """
         # 1. Validate in a thread, so that heartbeats continue. A crash leaves at most files that
         #    nothing refers to.
-        work = self._validate_and_record if record else self._validate_all
-        return await asyncio.to_thread(work, batch, time.perf_counter())
+        loop, began = asyncio.get_running_loop(), time.perf_counter()
+        return await loop.run_in_executor(self.thread, self._process, batch, began, record)
 
     async def finish(self, examined: ValidatedBatch) -> BatchOutcome:
         """Complete the processing of a validated batch and return its outcome.
@@ -145,31 +146,19 @@ class RelayPipeline:
         report_batch_telemetry(outcome, [package for _, package in validated])
         return outcome
 
-    def _validate_and_record(
-        self, batch: Sequence[ConsumedMessage], began: float
+    def _process(
+        self, batch: Sequence[ConsumedMessage], began: float, record: bool
     ) -> ValidatedBatch:
-        """Validate a batch and try to record it, while its carried packages are being stored.
-
-        The transaction commits only after they are durable, and is rolled back otherwise.
-        """
-        writes = PendingWrites()
-        validated = self._validate_all(batch, began, writes)
-        if validated.judged and validated.is_one_part:
+        validated = self._validate_all(batch, began)
+        if record and validated.judged and validated.is_one_part:
             with suppress(Exception):
-                validated.committed = self._record(
-                    validated.judged, validated.outcome, before_commit=writes.require_stored
-                )
-        if writes.wait_until_done():
-            return validated
-        # Storing before recording shows which packages are affected.
-        return self._validate_all(batch, began)
+                validated.committed = self._record(validated.judged, validated.outcome)
+        return validated
 
-    def _validate_all(
-        self, batch: Sequence[ConsumedMessage], began: float, writes: PendingWrites | None = None
-    ) -> ValidatedBatch:
+    def _validate_all(self, batch: Sequence[ConsumedMessage], began: float) -> ValidatedBatch:
         outcome = BatchOutcome(began=began)
         # The reference data is checked for changes while the packages are inspected.
-        reference = self.contents.writer.submit(self._load_reference, outcome.stages)
+        reference = DeferredCall(lambda: self._load_reference(outcome.stages))
         parsed: list[tuple[ConsumedMessage, IntakeNotice]] = []
         for message in batch:
             try:
@@ -179,7 +168,7 @@ class RelayPipeline:
                 outcome.parked.append(message)
         validated = []
         groups = self.examiners.map_in_threads(
-            lambda group: self._validate_with_fallback(group, reference, outcome.stages, writes),
+            lambda group: self._validate_with_fallback(group, reference, outcome.stages),
             list(_group_notices(parsed)),
             urgent=self.urgent,
         )
@@ -209,13 +198,12 @@ class RelayPipeline:
     def _validate_with_fallback(
         self,
         group: Sequence[tuple[ConsumedMessage, IntakeNotice]],
-        reference: Future[ReferenceData],
+        reference: DeferredCall[ReferenceData],
         stages: StageTimer,
-        writes: PendingWrites | None = None,
     ) -> Sequence[ValidatedPackage | Exception]:
         """Validate a group of packages, falling back to one at a time after an error."""
         try:
-            return self._validate_group([notice for _, notice in group], reference, stages, writes)
+            return self._validate_group([notice for _, notice in group], reference, stages)
         except Exception as error:
             if len(group) == 1:
                 return [error]
@@ -224,18 +212,15 @@ class RelayPipeline:
     def _validate_group(
         self,
         notices: Sequence[IntakeNotice],
-        loading: Future[ReferenceData],
+        loading: DeferredCall[ReferenceData],
         stages: StageTimer,
-        writes: PendingWrites | None,
     ) -> list[ValidatedPackage | Exception]:
         """Validate a group of packages and return a verdict or an error for each."""
         try:
             types = self.reference.get_types() or loading.result().types
-            inspected = self.contents.inspect_and_store(notices, types, stages, writes)
+            inspected = self.contents.inspect_and_store(notices, types, stages, loading.run)
             if (reference := loading.result()).types is not types:  # they have just changed
-                inspected = self.contents.inspect_and_store(
-                    notices, reference.types, stages, writes
-                )
+                inspected = self.contents.inspect_and_store(notices, reference.types, stages)
             requests = (
                 (notice.system_id, each)
                 for notice, each in zip(notices, inspected, strict=True)
@@ -340,8 +325,6 @@ class RelayPipeline:
         self,
         judged: Sequence[tuple[ConsumedMessage, ValidatedPackage]],
         outcome: BatchOutcome,
-        *,
-        before_commit: Callable[[], None] | None = None,
     ) -> RecordedBatch:
         with outcome.stages.stage("record"):
             return commit_batch(
@@ -353,7 +336,6 @@ class RelayPipeline:
                 sealer=self.sealer,
                 clock=self.clock,
                 types=self.reference.get_types(),
-                before_commit=before_commit,
             )
 
     def _record_failures(self, aside: Sequence[SetAsidePackage]) -> None:

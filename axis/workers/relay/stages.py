@@ -18,18 +18,22 @@ class StageTimer:
 
     cpu_s: dict[str, float] = field(default_factory=dict)
     _lock: threading.Lock = field(default_factory=threading.Lock)
+    _nested: threading.local = field(default_factory=threading.local)
 
     @contextmanager
     def stage(self, name: str) -> Iterator[None]:
         """Measure the CPU time of a ``with`` block and add it to the named stage.
 
-        Stages must not be nested.
+        The time of a nested stage is not counted in the outer one.
         """
-        began = time.thread_time()
+        began, outer = time.thread_time(), getattr(self._nested, "cpu_s", 0.0)
+        self._nested.cpu_s = 0.0
         try:
             yield
         finally:
-            self.add({name: time.thread_time() - began})
+            used = time.thread_time() - began
+            self.add({name: used - self._nested.cpu_s})
+            self._nested.cpu_s = outer + used
 
     def add(self, cpu_s: Mapping[str, float]) -> None:
         """Add externally measured CPU times to the stage totals."""

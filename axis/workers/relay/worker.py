@@ -134,11 +134,11 @@ class RelayWorker:
             clock=self.clock,
         )
         is_urgent = lane is PriorityLane.EXPRESS
-        writer = ThreadPoolExecutor(relay.examiners + 1, thread_name_prefix="store")
+        thread = ThreadPoolExecutor(1, thread_name_prefix=f"lane-{lane.value}")
         pipeline = RelayPipeline(
             engine=self.engine,
             contents=PackageContents(
-                bodies=self.bodies, inspectors=self.examiners, writer=writer, urgent=is_urgent
+                bodies=self.bodies, inspectors=self.examiners, urgent=is_urgent
             ),
             reference=self.reference,
             examiners=self.examiners,
@@ -149,9 +149,10 @@ class RelayWorker:
             have_queues=have_queues,
             clock=self.clock,
             urgent=is_urgent,
+            thread=thread,
         )
         await consumer.start()
-        with closing(checker), writer:
+        with closing(checker), thread:
             async with _flush_periodically(pipeline):
                 queue = BatchQueue(relay.batch)
                 await run_producer_and_consumer(

@@ -10,11 +10,11 @@ import os
 import signal
 import sys
 from collections import Counter
+from functools import partial
 
 from axis.settings import load_settings
 from axis.store.bodies import DiskBodyStore
-from axis.workers.relay import run
-from axis.workers.relay.contents import PendingWrites
+from axis.workers.relay import pipeline, run
 from axis.workers.relay.pipeline import RelayPipeline
 
 POINTS = (
@@ -39,7 +39,7 @@ def crash_at(point: str, in_round: int) -> None:
     rounds: Counter[str] = Counter()
     real_judge, real_record = RelayPipeline._validate_all, RelayPipeline._record
     real_publish, real_answer = RelayPipeline._publish, RelayPipeline._send_verdict_notices
-    real_adopt, real_require = DiskBodyStore._adopt_files, PendingWrites.require_stored
+    real_adopt, real_commit = DiskBodyStore._adopt_files, pipeline.commit_batch
 
     def is_now(*names: str) -> bool:
         """Count a reached step, and tell whether the worker must be killed here."""
@@ -60,10 +60,9 @@ def crash_at(point: str, in_round: int) -> None:
             die()
         return judged
 
-    def require_stored(self):
+    def before_commit():
         if is_now("uncommitted"):
             die()
-        real_require(self)
 
     def record(self, *args, **options):
         committed = real_record(self, *args, **options)
@@ -88,7 +87,7 @@ def crash_at(point: str, in_round: int) -> None:
 
     DiskBodyStore._adopt_files = adopt
     RelayPipeline._validate_all = judge_all
-    PendingWrites.require_stored = require_stored
+    pipeline.commit_batch = partial(real_commit, before_commit=before_commit)
     RelayPipeline._record = record
     RelayPipeline._publish = publish
     RelayPipeline._send_verdict_notices = answer

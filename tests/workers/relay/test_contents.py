@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 from uuid import uuid4
 
@@ -32,10 +31,7 @@ def inspectors():
 
 @pytest.fixture
 def contents(inspectors, tmp_path):
-    with ThreadPoolExecutor(1) as writer:
-        yield PackageContents(
-            bodies=DiskBodyStore(tmp_path), inspectors=inspectors, writer=writer, urgent=False
-        )
+    return PackageContents(bodies=DiskBodyStore(tmp_path), inspectors=inspectors, urgent=False)
 
 
 def announce(contents, number: int, how: str) -> IntakeNotice:

@@ -90,7 +90,7 @@ async def test_a_worker_killed_at_a_step_is_made_up_for(
     axis: Installation, point: str, is_small: bool
 ) -> None:
     ids = await fill(axis)
-    # A batch that is not full is recorded while its packages are being stored.
+    # A batch that is not full is recorded by the thread that has validated it.
     worker = start(axis, point, "3", **({"batch": 100, "prefetch": 10} if is_small else {}))
     assert await asyncio.to_thread(worker.wait, 120) == -signal.SIGKILL
     async with axis.running():

@@ -16,7 +16,6 @@ from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction
 from axis.store.pending_packages import PendingPackage, list_pending_packages
 from axis.workers.relay import pipeline
-from axis.workers.relay.contents import PendingWrites
 from tests.support.documents import G22, document, package
 from tests.support.installation import Installation
 from tests.support.queues import queue_depth, until_depth
@@ -144,30 +143,29 @@ async def test_a_carried_package_that_cannot_be_stored_is_not_recorded(
     assert axis.count("package") == 2
 
 
-async def test_a_slow_store_ends_the_transaction_and_the_batch_is_recorded_later(
+async def test_a_batch_is_stored_before_its_transaction_begins_and_by_the_same_thread(
     axis: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    ids = await fill(axis, 3, **CARRIED)
-    gave_up, recorded_before_stored = threading.Event(), []
-    real_put, real_require = DiskBodyStore.put_all, PendingWrites.require_stored
+    """A slow store therefore holds no database lock."""
+    ids, steps = await fill(axis, 3, **CARRIED), []
 
-    def require_stored(self):
-        try:
-            real_require(self)
-        except TimeoutError:
-            gave_up.set()
-            raise
+    def observe(owner, name):
+        real = getattr(owner, name)
 
-    def put_all(self, bodies):
-        if not recorded_before_stored:
-            assert gave_up.wait(60)
-            recorded_before_stored.append(axis.count("package"))
-        real_put(self, bodies)
+        def call(*args, **options):
+            steps.append((name, threading.get_ident()))
+            result = real(*args, **options)
+            steps.append((name, threading.get_ident()))
+            return result
 
-    monkeypatch.setattr(PendingWrites, "require_stored", require_stored)
-    monkeypatch.setattr(DiskBodyStore, "put_all", put_all)
+        monkeypatch.setattr(owner, name, call)
+
+    observe(DiskBodyStore, "put_all")
+    observe(pipeline, "commit_batch")
     async with axis.running():
         for package_id in ids:
             assert (await axis.verdict(package_id)).accepted
-    assert recorded_before_stored == [0]
+    names, threads = zip(*steps, strict=True)
+    assert names == ("put_all", "put_all", "commit_batch", "commit_batch") * (len(names) // 4)
+    assert len(set(threads)) == 1
     assert axis.count("package") == axis.count("delivery") == 3

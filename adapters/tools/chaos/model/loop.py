@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import selectors
 from collections.abc import Callable
-from concurrent.futures import Executor, Future
 from typing import Any
 
 
@@ -20,19 +19,6 @@ class _SimulatedTimeSelector(selectors.DefaultSelector):
             raise RuntimeError("the simulated event loop is deadlocked")
         self.slept_s += max(timeout, 0.0)
         return super().select(0)
-
-
-class InlineExecutor(Executor):
-    """An executor without threads, so that no work outlives a simulated crash."""
-
-    def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
-        """Call the function immediately in the current thread."""
-        future = Future[Any]()
-        try:
-            future.set_result(fn(*args, **kwargs))
-        except Exception as error:
-            future.set_exception(error)
-        return future
 
 
 class SimulatedLoop(asyncio.SelectorEventLoop):

@@ -15,7 +15,6 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from adapters.peer.process import PeerLinkManager
 from adapters.tools.chaos.model.broker import InMemoryBroker
 from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
-from adapters.tools.chaos.model.loop import InlineExecutor
 from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import DeliveryNotice, IntakeNotice, parse_notice
 from axis.broker.topology import get_intake_queue, get_system_queue
@@ -66,7 +65,6 @@ from axis.workers.webhooks.process import WebhookSender
 T = TypeVar("T")
 CoroutineRunner = Callable[[Coroutine[Any, Any, T]], T]
 
-_WRITER: Final = InlineExecutor()
 _INSPECTORS: Final = PackageInspectors(processes=0, limits=PackageLimits(), second_opinion=False)
 
 
@@ -193,9 +191,7 @@ def process_intake_queues(
         is_urgent = lane is PriorityLane.EXPRESS
         pipeline = RelayPipeline(
             engine=axis.engine,
-            contents=PackageContents(
-                bodies=axis.bodies, inspectors=_INSPECTORS, writer=_WRITER, urgent=is_urgent
-            ),
+            contents=PackageContents(bodies=axis.bodies, inspectors=_INSPECTORS, urgent=is_urgent),
             reference=references,
             examiners=_INSPECTORS,
             guard=_create_guard(axis, references.trust, now),
