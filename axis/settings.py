@@ -103,7 +103,8 @@ class NotarySettings(SettingsSection, frozen=True):
     previous_key: str = ""  #: the key before a key change; empty: ``key`` with ``.previous``
     tiles: str = "ledger"  #: folder of the logs as tiles, one folder for each year
     salt_key: str = "salt.key"  #: path of the 32-byte key that salts are derived from
-    interval_ms: int = 200  #: how often new entries are appended to the log
+    interval_ms: int = 200  #: how often tiles are published, and entries that nobody awaits signed
+    checkpoints_per_s: Annotated[int, Meta(ge=1)] = 50  #: maximum rate while requests are waiting
     batch: int = 2500  #: maximum number of entries appended at once
     witnesses: tuple[str, ...] = ()  #: ``URL VERIFIER-KEY`` of each witness that is asked to cosign
     witness_quorum: int = 0  #: number of witnesses that must cosign

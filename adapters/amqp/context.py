@@ -24,6 +24,7 @@ from axis.services.deliveries.mailbox_batch import (
 )
 from axis.services.installation.resources import check_database, open_body_store, open_sealer
 from axis.services.ledger.receipts import ReceiptSource
+from axis.services.ledger.signature_wait import SignatureWaiter
 from axis.services.recovery.revocations import open_watched_database
 from axis.settings import Settings
 
@@ -71,6 +72,7 @@ class HubBatchExecutors:
                 apply_step_requests, context.engine, context.sealer, requests, now=context.clock()
             )
 
+        self.signatures = SignatureWaiter(context.receipts)
         self.body_requests: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
             find
         )

@@ -92,8 +92,9 @@ class AmqpRequestHandler:
                 delivery = await self._apply_step(delivery_id, DeliveryEvent.REFUSE, why=reason)
             case Receipt(package_id=package_id):
                 require_reply_address(message)
-                text = await asyncio.to_thread(
-                    read_acceptance_receipt, self._context.receipts, package_id, self._system_id
+                facts = self._context.receipts, package_id, self._system_id
+                text = await self._executors.signatures.load_signed(
+                    lambda: asyncio.to_thread(read_acceptance_receipt, *facts), bool
                 )
                 return Proof(package_id=package_id, receipt=text)
         return Done(delivery_id=delivery.id, state=delivery.state.value)

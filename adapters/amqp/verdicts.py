@@ -29,6 +29,7 @@ from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.publisher import NoticePublisher
 from axis.delivery.values import Package
 from axis.services.deliveries.notices import DatabaseUnavailableError
+from axis.services.ledger.signature_wait import SignatureWaiter
 from axis.services.packages.submissions import (
     list_outstanding_replies,
     read_acceptance_receipts,
@@ -63,6 +64,10 @@ class _AwaitedVerdict:
     is_recorded: bool = False
     retry_at: float = 0.0  #: when to publish again after a failure
 
+    @property
+    def lacks_receipt(self) -> bool:
+        return self.verdict is not None and self.verdict.accepted and self.receipt is None
+
 
 class VerdictReporter:
     """A task that polls for verdicts on pending submissions and notifies the senders.
@@ -83,6 +88,7 @@ class VerdictReporter:
         self._outbox_of = outbox_of
         self._due: dict[int, _AwaitedVerdict] = {}
         self._has_work = asyncio.Event()
+        self._signatures = SignatureWaiter(context.receipts)
         self._reported: list[UUID] = []  #: reported verdicts, to be removed from the database
 
     async def restore(self) -> None:
@@ -135,7 +141,10 @@ class VerdictReporter:
                 )
                 await asyncio.sleep(1.0)
             await asyncio.gather(*(self._report_one(answer) for answer in list(self._due.values())))
-            await asyncio.sleep(POLL_INTERVAL_S)
+            if any(answer.lacks_receipt for answer in self._due.values()):
+                await self._signatures.wait(POLL_INTERVAL_S)
+            else:
+                await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _report_one(self, answer: _AwaitedVerdict) -> None:
         """Send a submission's verdict to its sender if the verdict is available.
@@ -240,11 +249,7 @@ class VerdictReporter:
                 and not self._is_stale_refusal(answer, package)
             ):
                 answer.verdict = package
-        unsigned = {
-            answer.verdict.id
-            for answer in due
-            if answer.verdict is not None and answer.verdict.accepted and answer.receipt is None
-        }
+        unsigned = {answer.pending.package_id for answer in due if answer.lacks_receipt}
         if unsigned:
             receipts = read_acceptance_receipts(context.receipts, unsigned)
             for answer in due:

@@ -18,7 +18,8 @@ from adapters.web.response import (
 from axis.errors import AxisError
 from axis.services.ledger.checkpoints import get_latest_checkpoint, list_latest_checkpoints
 from axis.services.ledger.exporting import export_zip, load_gap_receipts
-from axis.services.ledger.signing import get_log_origin, get_tile_folder, load_ledger_key
+from axis.services.ledger.log_tiles import open_log_tiles
+from axis.services.ledger.signing import get_log_origin, load_ledger_key
 from axis.services.ledger.status import get_ledger_status
 
 #: The largest log that can safely be packed within ``MAX_PREPARATION_S``.
@@ -69,7 +70,7 @@ def download_copy(visit: ConsoleRequest) -> FileDownload:
             if time.monotonic() > deadline:
                 raise AxisError("download.ledger-too-large", log=log)
 
-        path, source = job.folder / f"so-cai-{log}.zip", get_tile_folder(settings, log)
+        path, source = job.folder / f"so-cai-{log}.zip", open_log_tiles(engine, settings, log)
         key, receipts = load_ledger_key(engine, settings, log), load_gap_receipts(engine, settings)
         export_zip(source, path, key, receipts, log=log, progress=check_limits)
         return path

@@ -35,7 +35,7 @@ from adapters.gateway.connection_checks import PendingConnectionChecks
 from adapters.gateway.content import ContentCache
 from adapters.gateway.offices import GatewayDirectoryCache
 from adapters.gateway.unpacking import PackageUnpacker
-from adapters.gateway.verdicts import POLL_AFTER_S, VerdictWaiter
+from adapters.gateway.verdicts import VerdictWaiter
 from axis.broker.notices import IntakeNotice, VerdictNotice, decode_result, encode_notice
 from axis.broker.topology import INTAKE_QUEUE
 from axis.delivery.lanes import PriorityLane
@@ -68,6 +68,7 @@ from axis.services.ledger.receipts import (
     list_receipts_of_recipients,
     list_sender_receipts,
 )
+from axis.services.ledger.signature_wait import SignatureWaiter
 from axis.services.message_types.registry import create_type_cache
 from axis.services.packages.intake import SubmissionTicket, store_carried_bodies, submit_package
 from axis.services.packages.ledger_health import LedgerHealth
@@ -94,8 +95,6 @@ _BEHIND_WAIT_S: Final = 0.1
 THREAD_POOL_SIZE: Final = 8
 #: How long startup waits for RabbitMQ before callers are asked to retry later.
 BROKER_CONNECT_TIMEOUT_S: Final = 5.0
-#: Interval (s) of the checks for a new checkpoint while a request waits for signed receipts.
-CHECKPOINT_POLL_INTERVAL_S: Final = 0.025
 #: Refused packages up to this size are diagnosed for all their errors.
 MAX_DIAGNOSED_BYTES: Final = 1024 * 1024
 #: Maximum number of deliveries whose body digests are cached between a list and a fetch.
@@ -169,6 +168,7 @@ class GatewayServices:
             self._wrap_in_thread(self._record_awaited)
         )
         self.receipts = ReceiptSource(engine, settings)
+        self.signatures = SignatureWaiter(self.receipts)
         self._receipts_requests: BatchExecutor[ReceiptsRequest, ReceiptPage] = BatchExecutor(
             self._wrap_in_thread(partial(list_sender_receipts, self.receipts))
         )
@@ -177,9 +177,7 @@ class GatewayServices:
         )
         self._is_relay_behind = False  #: the last wait for a verdict timed out
         self._refreshing: asyncio.Future[None] | None = None
-        self._next_checkpoint: asyncio.Task[None] | None = None
-        self._published: object = None
-        self._published_at = self._reports_until = float("-inf")
+        self._reports_until = float("-inf")
         self._reports: dict[UUID, Sequence[AttachmentReport]] = {}
         self._listed_bodies: OrderedDict[tuple[str, UUID], CachedBodyInfo] = OrderedDict()
         self._threads = ThreadPoolExecutor(THREAD_POOL_SIZE, thread_name_prefix="gateway")
@@ -233,7 +231,6 @@ class GatewayServices:
             async with self.cleanups:
                 yield self
         finally:
-            tasks += filter(None, [self._next_checkpoint])
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
@@ -392,56 +389,6 @@ class GatewayServices:
             DatabaseUnavailableError: the database cannot be reached.
         """
         return await self._receipts_requests.submit(request)
-
-    async def wait_for_signed_receipts(
-        self, request: ReceiptsRequest, since: object, *, timeout_s: float
-    ) -> ReceiptPage:
-        """Wait up to ``timeout_s`` for a package's receipts to be signed, then return them.
-
-        Args:
-            request: the package.
-            since: the result of :meth:`get_checkpoint_marker` before the package was submitted;
-                None: it may be signed already.
-            timeout_s: how long to wait, at most.
-
-        Raises:
-            AxisError: see :meth:`get_sender_receipts`.
-        """
-        clock = asyncio.get_running_loop().time
-        until = clock() + timeout_s
-        while True:
-            if await self.get_checkpoint_marker() == since:
-                await self.wait_for_checkpoint(until - clock())
-            since = self._published
-            page = await self._receipts_requests.submit(request)
-            if all(receipt.proof for receipt in page.receipts) or clock() >= until:
-                return page
-
-    async def wait_for_checkpoint(self, timeout_s: float) -> None:
-        """Wait for the next checkpoint, but no longer than ``POLL_AFTER_S`` or the timeout.
-
-        All waiting requests wake together, so their queries join one batch.
-        """
-        if self._next_checkpoint is None or self._next_checkpoint.done():
-            self._next_checkpoint = asyncio.create_task(self._watch_checkpoint())
-        await asyncio.wait([self._next_checkpoint], timeout=timeout_s)
-
-    async def _watch_checkpoint(self) -> None:
-        clock = asyncio.get_running_loop().time
-        since, until = await self.get_checkpoint_marker(), clock() + POLL_AFTER_S
-        while await self.get_checkpoint_marker() == since and clock() < until:  # noqa: ASYNC110  the notary sends no event
-            await asyncio.sleep(CHECKPOINT_POLL_INTERVAL_S)
-
-    async def get_checkpoint_marker(self) -> object:
-        """Return a value that changes whenever a new ledger checkpoint is published.
-
-        One read serves all waiting requests.
-        """
-        now = asyncio.get_running_loop().time()
-        if now - self._published_at >= CHECKPOINT_POLL_INTERVAL_S:
-            self._published_at = now
-            self._published = await self.in_shared_thread(self.receipts.get_checkpoint_marker)
-        return self._published
 
     # --- receiving ---
 

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import base64
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from typing import Final
 from uuid import UUID
 
+from adapters.gateway.admission import get_ticket
 from adapters.gateway.request import RestRequest
 from adapters.gateway.response import ApiResponse, make_json_response, make_text_response
 from adapters.rest.operation import ApiContent, ApiOperation, make_integer_parameter
@@ -23,12 +25,14 @@ from axis.services.ledger.checkpoints import (
     get_latest_checkpoint_note,
     get_latest_log,
 )
+from axis.services.ledger.log_tiles import open_log_tiles
 from axis.services.ledger.receipts import (
+    ReceiptPage,
     ReceiptsRequest,
     RecipientReceiptsRequest,
     get_entry_receipt,
 )
-from axis.services.ledger.signing import get_tile_folder, load_ledger_key
+from axis.services.ledger.signing import load_ledger_key
 from axis.services.search.trace.history import load_package_history
 from axis.services.search.trace.timeline import build_timelines
 from axis.trust.access.values import AccessScope
@@ -71,15 +75,15 @@ async def list_package_receipts(call: RestRequest) -> ApiResponse:
         skip=skip,
         limit=limit,
     )
+    load = call.installation.get_sender_receipts
     try:
-        page = await call.installation.get_sender_receipts(request)
+        return await _respond_when_signed(call, partial(load, request))
     except AxisError as error:
         if error.code != "package.unknown":
             raise
-        # The caller is not the submitter, but it may act for the sending office.
-        submitter = (await load_own_package(call)).package.system_id
-        page = await call.installation.get_sender_receipts(replace(request, system_id=submitter))
-    return make_json_response(to_api_receipts(page))
+    # The caller is not the submitter, but it may act for the sending office.
+    submitter = (await load_own_package(call)).package.system_id
+    return await _respond_when_signed(call, partial(load, replace(request, system_id=submitter)))
 
 
 async def list_delivery_receipts(call: RestRequest) -> ApiResponse:
@@ -90,7 +94,17 @@ async def list_delivery_receipts(call: RestRequest) -> ApiResponse:
     skip, limit = _parse_page_parameters(call)
     delivery = (await load_own_delivery(call)).delivery
     request = RecipientReceiptsRequest(delivery, skip, limit)
-    page = await call.installation.recipient_receipts.submit(request)
+    load = call.installation.recipient_receipts.submit
+    return await _respond_when_signed(call, partial(load, request))
+
+
+async def _respond_when_signed(
+    call: RestRequest, load: Callable[[], Awaitable[ReceiptPage]]
+) -> ApiResponse:
+    """Return a page of receipts, after a brief wait for the notary if some are not signed yet."""
+    page = await call.installation.signatures.load_signed(
+        load, ReceiptPage.is_signed, pause=get_ticket(call.scope).pause
+    )
     return make_json_response(to_api_receipts(page))
 
 
@@ -174,7 +188,7 @@ async def get_consistency_proof(call: RestRequest) -> ApiResponse:
                 reason=f"expected a size from 1 to {size}; the newer size must not exceed "
                 f"{signed.size}",
             )
-        tiles = get_tile_folder(call.installation.settings, signed.log)
+        tiles = open_log_tiles(call.installation.engine, call.installation.settings, signed.log)
         path = build_consistency_proof(TileNodes(tiles.read, size), old, size)
         return Growth(
             log=signed.log,

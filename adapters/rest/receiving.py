@@ -227,10 +227,7 @@ async def _wait_for_receipts(
 
     Receipts that cannot be read now are left out.
     """
-    installation, clock = call.installation, asyncio.get_running_loop().time
-    until, pages = clock() + wait_s, dict[UUID, ReceiptPage]()
-    # No checkpoint covers a confirmation that was only just recorded.
-    must_wait = wait_s > 0 and any((each.confirmed_at or began) >= began for each in pending)
+    installation, pages = call.installation, dict[UUID, ReceiptPage]()
 
     async def load(delivery: StoredDelivery) -> bool:
         request = RecipientReceiptsRequest(delivery, 0, MAX_INCLUDED_RECEIPTS)
@@ -239,16 +236,18 @@ async def _wait_for_receipts(
         except AxisError as error:
             log.warning("could not load the receipts of a delivery", extra={"code": error.code})
             return True
-        return all(receipt.proof for receipt in page.receipts)
+        return page.is_signed()
 
-    while pending:
-        if must_wait:
-            await get_ticket(call.scope).pause(installation.wait_for_checkpoint(until - clock()))
+    async def load_pending() -> bool:
+        nonlocal pending
         done = await asyncio.gather(*map(load, pending))
         pending = [each for each, is_done in zip(pending, done, strict=True) if not is_done]
-        if clock() >= until or installation.arrivals.is_closed:
-            break
-        must_wait = True
+        return not pending or installation.arrivals.is_closed
+
+    is_new = any((each.confirmed_at or began) >= began for each in pending)
+    await installation.signatures.load_signed(
+        load_pending, bool, timeout_s=wait_s, is_new=is_new, pause=get_ticket(call.scope).pause
+    )
     return pages
 
 

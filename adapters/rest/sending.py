@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Mapping
+from functools import partial
 from typing import Any, Final
 from uuid import UUID
 
@@ -42,7 +43,7 @@ from axis.delivery.ids import derive_package_id
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError, Lang, Refusal
 from axis.services.ledger.gaps import may_have_lost_package
-from axis.services.ledger.receipts import ReceiptsRequest
+from axis.services.ledger.receipts import ReceiptPage, ReceiptsRequest
 from axis.services.packages.intake import SubmissionTicket
 from axis.services.packages.results import (
     PendingVerdict,
@@ -96,7 +97,6 @@ class RestSubmissionHandler:
                 await installation.in_thread(_record_idempotency_key, call, key, ticket.package_id)
 
         began, wants_receipts = call.now, call.get_preference("receipts") is not None
-        published = await installation.get_checkpoint_marker() if wants_receipts else None
         # 2. Store the bytes, publish the notice. Crashes: see axis/services/packages/intake.py.
         submitted = await installation.submit(
             pieces(),
@@ -117,8 +117,8 @@ class RestSubmissionHandler:
         receipts = None
         if wants_receipts and verdict.package.accepted:
             timeout_s = min(until - clock(), MAX_RECEIPTS_WAIT_S)
-            since = published if verdict.package.received_at >= began else None
-            receipts = await _wait_for_receipts(call, verdict, since, timeout_s=timeout_s)
+            is_new = verdict.package.received_at >= began
+            receipts = await _wait_for_receipts(call, verdict, is_new=is_new, timeout_s=timeout_s)
         return await _make_verdict_response(call, verdict, receipts)
 
 
@@ -277,12 +277,15 @@ def _make_pending_response(
 
 
 async def _wait_for_receipts(
-    call: RestRequest, verdict: VerdictWithDeliveries, since: object, *, timeout_s: float
+    call: RestRequest, verdict: VerdictWithDeliveries, *, is_new: bool, timeout_s: float
 ) -> Steps | None:
     """Return the receipts of an accepted package, or None if they cannot be read now."""
     request = ReceiptsRequest(package_id=verdict.package.id, system_id=call.caller.system_id)
     try:
-        page = await call.installation.wait_for_signed_receipts(request, since, timeout_s=timeout_s)
+        load = partial(call.installation.get_sender_receipts, request)
+        page = await call.installation.signatures.load_signed(
+            load, ReceiptPage.is_signed, timeout_s=timeout_s, is_new=is_new
+        )
         return to_api_receipts(page)
     except AxisError as error:
         log.warning(

@@ -33,7 +33,7 @@ def insert_rows(
     binds = [table.c[name].type.dialect_impl(dialect).bind_processor(dialect) for name in names]
     columns = ", ".join(names)
     statement = f"copy {table.name} ({columns}) from stdin"
-    with _open_raw_cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
+    with open_raw_cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
         for row in rows:
             copy.write_row(
                 [
@@ -44,7 +44,7 @@ def insert_rows(
 
 
 @contextmanager
-def _open_raw_cursor(connection: sa.Connection, statement: str) -> Iterator[Any]:
+def open_raw_cursor(connection: sa.Connection, statement: str) -> Iterator[Any]:
     """Yield a raw driver cursor, and translate its errors into SQLAlchemy exceptions.
 
     Parameters are written ``$1``, ``$2`` and so on. With more than 50 of its own placeholders, the
@@ -135,7 +135,7 @@ def insert_into_tables(connection: sa.Connection, new: Sequence[InsertBatch]) ->
         )
         values = tuple(value for batch in new for row in batch.rows for value in row)
         statement = _build_multi_insert(tables)
-        with _open_raw_cursor(connection, statement) as cursor:
+        with open_raw_cursor(connection, statement) as cursor:
             cursor.execute(statement, values)
 
 
@@ -157,7 +157,7 @@ def _copy_rows(connection: sa.Connection, new: InsertBatch) -> None:
     """Insert many rows with binary COPY, using fixed column types for speed."""
     statement = f"copy {new.table} ({', '.join(new.columns)}) from stdin (format binary)"
     types = ["text" if kind == "json" else kind for kind in new.columns.values()]
-    with _open_raw_cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
+    with open_raw_cursor(connection, statement) as cursor, cursor.copy(statement) as copy:
         copy.set_types(types)
         for row in new.rows:
             copy.write_row(row)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import sqlalchemy as sa
 
@@ -18,6 +18,32 @@ from axis.store.tables.ledger import (
     LEDGER_RECORD,
     LEDGER_TIMESTAMP,
 )
+
+#: These are built once, because a request may be waiting for them.
+_INSERT_CHECKPOINT: Final = sa.insert(LEDGER_CHECKPOINT)
+_SELECT_KEYS: Final = sa.select(LEDGER_KEY).order_by(LEDGER_KEY.c.number)
+_SELECT_LAST: Final = (
+    sa.select(LEDGER_CHECKPOINT)
+    .where(LEDGER_CHECKPOINT.c.log == sa.bindparam("log"))
+    .where(LEDGER_CHECKPOINT.c.size <= sa.bindparam("size"))
+    .order_by(LEDGER_CHECKPOINT.c.size.desc())
+    .limit(1)
+)
+_SELECT_COSIGNATURES: Final = (
+    sa.select(LEDGER_COSIGNATURE)
+    .where(LEDGER_COSIGNATURE.c.log == sa.bindparam("log"))
+    .where(LEDGER_COSIGNATURE.c.size == sa.bindparam("size"))
+    .order_by(LEDGER_COSIGNATURE.c.witness)
+)
+_SELECT_COSIGNED_SIZE: Final = (
+    sa.select(LEDGER_COSIGNATURE.c.size)
+    .where(LEDGER_COSIGNATURE.c.log == sa.bindparam("log"))
+    .group_by(LEDGER_COSIGNATURE.c.size)
+    .having(sa.func.count() >= sa.bindparam("at_least"))
+    .order_by(LEDGER_COSIGNATURE.c.size.desc())
+    .limit(1)
+)
+_MAX_SIZE: Final = 2**63 - 1
 
 
 class SignedCheckpoint(NamedTuple):
@@ -35,7 +61,7 @@ def insert_checkpoint(connection: sa.Connection, checkpoint: SignedCheckpoint) -
 
     The caller must hold the lock on the notary's row (``require_notary_epoch``).
     """
-    connection.execute(sa.insert(LEDGER_CHECKPOINT).values(**checkpoint._asdict()))
+    connection.execute(_INSERT_CHECKPOINT, checkpoint._asdict())
 
 
 def find_last_checkpoint(
@@ -45,10 +71,8 @@ def find_last_checkpoint(
 
     If ``below`` is given, only checkpoints with at most that many entries are considered.
     """
-    query = sa.select(LEDGER_CHECKPOINT).where(LEDGER_CHECKPOINT.c.log == log)
-    if below is not None:
-        query = query.where(LEDGER_CHECKPOINT.c.size <= below)
-    row = connection.execute(query.order_by(LEDGER_CHECKPOINT.c.size.desc()).limit(1)).first()
+    size = _MAX_SIZE if below is None else below
+    row = connection.execute(_SELECT_LAST, {"log": log, "size": size}).first()
     return _row_to_checkpoint(row) if row else None
 
 
@@ -161,11 +185,7 @@ def find_cosigned_size(connection: sa.Connection, log: int, witness: str) -> int
 
 def list_cosignatures(connection: sa.Connection, log: int, size: int) -> list[CosignatureRecord]:
     """Return the cosignatures of a checkpoint, sorted by witness."""
-    rows = connection.execute(
-        sa.select(LEDGER_COSIGNATURE)
-        .where(LEDGER_COSIGNATURE.c.log == log, LEDGER_COSIGNATURE.c.size == size)
-        .order_by(LEDGER_COSIGNATURE.c.witness)
-    )
+    rows = connection.execute(_SELECT_COSIGNATURES, {"log": log, "size": size})
     return [CosignatureRecord(*row) for row in rows]
 
 
@@ -173,14 +193,7 @@ def find_last_cosigned_checkpoint(
     connection: sa.Connection, log: int, *, at_least: int
 ) -> SignedCheckpoint | None:
     """Return the latest checkpoint that has the required number of cosignatures."""
-    size = connection.scalar(
-        sa.select(LEDGER_COSIGNATURE.c.size)
-        .where(LEDGER_COSIGNATURE.c.log == log)
-        .group_by(LEDGER_COSIGNATURE.c.size)
-        .having(sa.func.count() >= at_least)
-        .order_by(LEDGER_COSIGNATURE.c.size.desc())
-        .limit(1)
-    )
+    size = connection.scalar(_SELECT_COSIGNED_SIZE, {"log": log, "at_least": at_least})
     return None if size is None else find_last_checkpoint(connection, log, below=size)
 
 
@@ -214,7 +227,7 @@ def select_key_records(connection: sa.Connection) -> list[KeyRecord]:
     """Return the keys of the ledger, oldest first."""
     return [
         KeyRecord(bytes(r.public), r.since, r.handover, r.overlap_until, json.loads(r.signatures))
-        for r in connection.execute(sa.select(LEDGER_KEY).order_by(LEDGER_KEY.c.number))
+        for r in connection.execute(_SELECT_KEYS)
     ]
 
 

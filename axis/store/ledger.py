@@ -20,7 +20,7 @@ from axis.errors import AxisError
 from axis.ledger.entry import SealedLedgerEntry, StoredLedgerEntry
 from axis.ledger.row_check import LedgerRowTuple, to_row_tuple
 from axis.store.bulk import InsertBatch
-from axis.store.engine import transaction
+from axis.store.engine import open_read_connection
 from axis.store.ledger_spans import SPAN_ENTRIES, record_complete_spans
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_HEAD, LEDGER_INBOX, LEDGER_NOTARY
 
@@ -89,8 +89,12 @@ select null, null, {_COLUMN_LIST}, position from ledger_inbox where package_id =
 order by 1 nulls last, {len(_LOG_COLUMNS) + 1}
 """  # noqa: S608  constants only
 
-#: Built once, because the notary runs it several times a second.
+#: These are built once, because a request may be waiting for the notary's round.
 _SELECT_ANY_PENDING: Final = sa.select(LEDGER_INBOX.c.position).limit(1)
+_LOCK_EPOCH: Final = sa.select(LEDGER_NOTARY.c.epoch).with_for_update()
+_SELECT_LATEST_LOG: Final = sa.select(sa.func.max(LEDGER_HEAD.c.log))
+_SELECT_SIZE: Final = sa.select(LEDGER_HEAD.c.size).where(LEDGER_HEAD.c.log == sa.bindparam("of"))
+_UPDATE_SIZE: Final = sa.update(LEDGER_HEAD).where(LEDGER_HEAD.c.log == sa.bindparam("of"))
 
 _SELECT_LEAVES_SQL: Final = """
 select leaf_index, leaf from ledger_entry
@@ -137,7 +141,7 @@ def claim_notary_role(connection: sa.Connection, holder: str, now: datetime) -> 
 
     The previous notary is fenced off.
     """
-    current = connection.scalar(sa.select(LEDGER_NOTARY.c.epoch).with_for_update())
+    current = connection.scalar(_LOCK_EPOCH)
     if current is None:
         connection.execute(
             sa.insert(LEDGER_NOTARY).values(id=1, epoch=1, holder=holder, taken_at=now)
@@ -157,7 +161,7 @@ def require_notary_epoch(connection: sa.Connection, epoch: int) -> None:
     Raises:
         AxisError: ``notary.fenced``: another notary has taken over already.
     """
-    current = connection.scalar(sa.select(LEDGER_NOTARY.c.epoch).with_for_update())
+    current = connection.scalar(_LOCK_EPOCH)
     if current != epoch:
         raise AxisError("notary.fenced", expected=epoch, got=current)
 
@@ -184,9 +188,7 @@ def sequence_entries(
     else:
         placed, taken = _sequence_in_steps(connection, log, size, limit)
     if placed:
-        connection.execute(
-            sa.update(LEDGER_HEAD).where(LEDGER_HEAD.c.log == log).values(size=size + placed)
-        )
+        connection.execute(_UPDATE_SIZE, {"of": log, "size": size + placed})
     if size % SPAN_ENTRIES + placed >= SPAN_ENTRIES:
         record_complete_spans(connection, log, size + placed)
     return SequencingResult(taken, placed, size + placed)
@@ -194,15 +196,13 @@ def sequence_entries(
 
 def find_log_size(connection: sa.Connection, log: int) -> int | None:
     """Return the number of entries in a log, or None if the log does not exist."""
-    size: int | None = connection.scalar(
-        sa.select(LEDGER_HEAD.c.size).where(LEDGER_HEAD.c.log == log)
-    )
+    size: int | None = connection.scalar(_SELECT_SIZE, {"of": log})
     return size
 
 
 def find_latest_log(connection: sa.Connection) -> int | None:
     """Return the number of the newest ledger log, or None if there is none."""
-    log: int | None = connection.scalar(sa.select(sa.func.max(LEDGER_HEAD.c.log)))
+    log: int | None = connection.scalar(_SELECT_LATEST_LOG)
     return log
 
 
@@ -333,7 +333,7 @@ def list_leaves_in_range(
     expected = start
     for low in range(start, stop, chunk):
         high = min(low + chunk, stop)
-        with transaction(engine) as connection:
+        with open_read_connection(engine) as connection:
             rows = _select_leaves(connection, log, low, high)
         for index, leaf in rows:
             if index != expected:

@@ -6,6 +6,7 @@ Entries in the log come first, in order, followed by entries that are still in t
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
+from functools import cache
 from typing import Any, Final
 from uuid import UUID
 
@@ -67,18 +68,25 @@ def select_entry_pages(
     limit: int,
 ) -> tuple[list[StoredLedgerEntry], dict[UUID, int]]:
     """Return the same page of the entries of each package, and the numbers of all their entries."""
-    found = _select_entries(
-        lambda c: c.package_id.in_(package_ids) & c.entry_id.not_in(without)
-    ).subquery()
+    values = {"ids": list(package_ids), "without": list(without), "skip": skip, "end": skip + limit}
+    rows = connection.execute(_build_page_query(), values).all()
+    counts = {row.package_id: row.total for row in rows}
+    return _build_entries(row for row in rows if row.number > skip), counts
+
+
+@cache  # building it takes longer than running it
+def _build_page_query() -> sa.Select[Any]:
+    ids, without = (
+        sa.bindparam(name, type_=sa.Uuid, expanding=True) for name in ("ids", "without")
+    )
+    found = _select_entries(lambda c: c.package_id.in_(ids) & c.entry_id.not_in(without)).subquery()
     order = found.c.log.is_(None), found.c.log, found.c.place
     number = sa.func.row_number().over(partition_by=found.c.package_id, order_by=order)
     total = sa.func.count().over(partition_by=found.c.package_id)
     numbered = sa.select(found, number.label("number"), total.label("total")).subquery()
-    c = numbered.c
-    query = sa.select(numbered).where((c.number == 1) | c.number.between(skip + 1, skip + limit))
-    rows = connection.execute(query.order_by(c.number)).all()
-    counts = {row.package_id: row.total for row in rows}
-    return _build_entries(row for row in rows if row.number > skip), counts
+    place = numbered.c.number
+    is_on_page = (place > sa.bindparam("skip")) & (place <= sa.bindparam("end"))
+    return sa.select(numbered).where((place == 1) | is_on_page).order_by(place)
 
 
 def _select_entries(where: Callable[[Any], sa.ColumnElement[bool]]) -> sa.CompoundSelect[Any]:

@@ -85,7 +85,7 @@ def hold_role_lock(engine: sa.Engine, office: str = "notary") -> Iterator[RoleLo
         with _hold_advisory_lock(engine, _ADVISORY_KEYS[office]) as lock:
             yield lock
     else:
-        with _hold_file_lock(_get_lock_file_path(engine, office)):
+        with _hold_file_lock(get_lock_file_path(engine, office)):
             yield RoleLock(engine, None)
 
 
@@ -97,7 +97,7 @@ def is_role_lock_held(engine: sa.Engine, office: str) -> bool:
     """
     if engine.dialect.name != "postgresql":
         try:
-            with _hold_file_lock(_get_lock_file_path(engine, office)):
+            with _hold_file_lock(get_lock_file_path(engine, office)):
                 return False
         except NotaryBusyError:
             return True
@@ -135,7 +135,8 @@ def find_lock_holder_address(engine: sa.Engine, office: str) -> str | None:
     return address
 
 
-def _get_lock_file_path(engine: sa.Engine, role: str) -> Path:
+def get_lock_file_path(engine: sa.Engine, role: str) -> Path:
+    """Return the file beside an SQLite database that the process in a role locks."""
     name = (engine.url.database or "").removeprefix("file:").partition("?")[0]
     return Path(f"{unquote(name)}.{role}")
 

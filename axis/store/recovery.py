@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from datetime import datetime
 from enum import StrEnum
+from functools import cache
 from typing import Any, NamedTuple
 from uuid import UUID
 
@@ -71,10 +72,15 @@ def insert_contradiction(connection: sa.Connection, found: Contradiction) -> Non
 
 def select_contradictions(connection: sa.Connection, first_log: int = 0) -> list[Contradiction]:
     """Return the contradictions from a log on, the one with the newest checkpoint first."""
-    c = LEDGER_CONTRADICTION.c
-    query = sa.select(LEDGER_CONTRADICTION).where(c.log >= first_log)
-    rows = connection.execute(query.order_by(c.log.desc(), c.size.desc(), c.note.is_(None)))
+    rows = connection.execute(_build_contradictions_query(), {"first": first_log})
     return [Contradiction(*row) for row in rows]
+
+
+@cache  # the notary runs it in every round
+def _build_contradictions_query() -> sa.Select[Any]:
+    c = LEDGER_CONTRADICTION.c
+    query = sa.select(LEDGER_CONTRADICTION).where(c.log >= sa.bindparam("first"))
+    return query.order_by(c.log.desc(), c.size.desc(), c.note.is_(None))
 
 
 def find_held_checkpoint(connection: sa.Connection, system_id: str) -> tuple[int, int]:

@@ -2,16 +2,26 @@
 
 from __future__ import annotations
 
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from uuid import UUID, uuid5
 
 import pytest
+import sqlalchemy as sa
+from msgspec import structs
 
 from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
 from axis.ledger.events import LedgerEvent
+from axis.settings import Settings
+from axis.workers.notary.process import run_notary
 
 SPACE = UUID("6ba7b811-9dad-11d1-80b4-00c04fd430c8")
 START = datetime(2026, 11, 21, 20, 38, 19, 250_000, tzinfo=UTC)
+#: With this interval, the notary's timer ticks only once, so that only a request can wake it.
+NO_TIMER_MS = 3_600_000
 
 
 def package(number: int) -> UUID:
@@ -40,3 +50,17 @@ def sealed(sealer: EntrySealer, count: int, start: int = 0) -> list[SealedLedger
 @pytest.fixture
 def sealer() -> EntrySealer:
     return EntrySealer(b"k" * 32)
+
+
+@contextmanager
+def running_notary(engine: sa.Engine, settings: Settings, **changes: int) -> Iterator[None]:
+    """Run a notary in a thread. ``changes`` are notary settings."""
+    settings = structs.replace(settings, notary=structs.replace(settings.notary, **changes))
+    stop = threading.Event()
+    with ThreadPoolExecutor(1) as thread:
+        running = thread.submit(run_notary, engine, settings, stop)
+        try:
+            yield
+        finally:
+            stop.set()
+            running.result(timeout=120)

@@ -79,7 +79,7 @@ def open_ledger_log(
     Return the tile source, the verifier key, the signed note and the verified checkpoint.
     """
     from axis.ledger.checkpoint import verify_checkpoint
-    from axis.services.ledger.signing import get_tile_folder
+    from axis.services.ledger.log_tiles import open_log_tiles
     from axis.services.ledger.tilesource import open_tile_source
 
     if tiles is not None and key is None:
@@ -90,7 +90,7 @@ def open_ledger_log(
     source: TileSource = (
         open_tile_source(tiles, session.find_proxy(tiles))
         if tiles is not None
-        else get_tile_folder(session.settings, year)
+        else open_log_tiles(session.engine, session.settings, year)
     )
     vkey = load_verifier_key(key) if key is not None else get_local_verifier_key(session, year)
     note = source.read_checkpoint()

@@ -245,13 +245,14 @@ def _check_installation(
     problems = []
     with use_database(trial.database_url) as engine:
         with transaction(engine) as connection:
-            logs = [checkpoint.log for checkpoint in list_final_checkpoints(connection)]
+            logs = {each.log: each.size for each in list_final_checkpoints(connection)}
             if signed and (find_log_size(connection, signed[0]) or 0) < signed[1]:
                 problems.append(f"WAL up to entry {signed[1]} of ledger {signed[0]}")
         load_current_signer(engine, trial, get_log_origin(trial, max(logs, default=0)))
-        for log in logs:
+        for log, size in logs.items():
             tiles, key = get_tile_folder(trial, log), load_ledger_key(engine, trial, log)
-            (tiles.path / "checkpoint").unlink(missing_ok=True)  # it is newer than the database
+            if not 0 < tiles.read_size() < size:  # it may be newer than the database
+                (tiles.path / "checkpoint").unlink(missing_ok=True)
             result = verify_log(trial.database_url, log=log, folder=tiles, key=key, processes=1)
             problems += [] if result.is_valid else [f"ledger {log}"]
     # A fault that the installation has itself is no fault of its backup.

@@ -17,9 +17,10 @@ from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
 from axis.ledger.merkle import build_consistency_proof, compute_root_hash, verify_consistency
 from axis.ledger.note import SignedNote, VerifierKey, parse_exact_note, parse_verifier_key
-from axis.ledger.tiles import TileNodes
+from axis.ledger.tiles import TileNodes, TileReader
 from axis.sections import ProxySettings
 from axis.services.installation.http import RequestFailedError, send_request
+from axis.services.ledger.log_tiles import LogTiles
 from axis.services.ledger.rollback import record_contradiction, record_objection
 from axis.services.ledger.signing import get_log_origin, get_tile_folder, load_ledger_key
 from axis.services.ledger.tilefolder import TileFolder
@@ -95,13 +96,13 @@ def collect_cosignatures(
         last = find_last_checkpoint(connection, log)
     if last is None:
         return 0
-    count = 0
+    count, tiles = 0, LogTiles(engine, log, folder).read
     for witness, known in zip(witnesses, sizes, strict=True):
         if known == last.size and not ask_again:
             count += 1
             continue
         try:
-            line = _request_cosignature(witness, last, known, folder, log_key)
+            line = _request_cosignature(witness, last, known, tiles, log_key)
         except WitnessUnusableError as error:
             if ask_again and isinstance(error, _WitnessDownError):
                 raise
@@ -200,7 +201,7 @@ def _request_cosignature(
     witness: WitnessAddress,
     last: SignedCheckpoint,
     known: int,
-    folder: TileFolder,
+    tiles: TileReader,
     log_key: VerifierKey,
 ) -> str:
     """Request a cosignature from a witness, verify it, and return its signature line.
@@ -210,7 +211,7 @@ def _request_cosignature(
         AxisError: ``notary.rolled-back``: the witness has cosigned a larger version of this log.
         AxisError: ``notary.rewritten``: the witness has cosigned other entries.
     """
-    nodes = TileNodes(folder.read, last.size)
+    nodes = TileNodes(tiles, last.size)
     for _ in range(2):
         # The witness may know a later checkpoint than we recorded, if we crashed before recording
         # it.

@@ -25,7 +25,7 @@ from axis.ledger.proof import InclusionProof
 from axis.ledger.receipt import make_receipt
 from axis.ledger.tiles import TileNodes
 from axis.services.installation.cache import CACHE_TTL_S
-from axis.services.ledger.signing import get_tile_folder
+from axis.services.ledger.log_tiles import open_log_tiles
 from axis.services.ledger.tilefolder import TileFolder
 from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
@@ -41,6 +41,7 @@ from axis.store.engine import open_read_connection, transaction
 from axis.store.ledger import find_entry_by_id
 from axis.store.ledger_pages import list_entries_about, select_entry_pages
 from axis.store.mailbox import has_delivery
+from axis.store.notary_signal import wake_notary
 from axis.store.packages import find_package, find_sending_systems
 
 #: The number of tiles, of 37 kB each, whose hashes a :class:`ReceiptSource` caches.
@@ -94,6 +95,10 @@ class ReceiptPage:
     receipts: list[LedgerReceipt]
     count: int  #: the total number of the package's receipts
 
+    def is_signed(self) -> bool:
+        """Return whether every receipt on the page has its proof."""
+        return all(receipt.proof for receipt in self.receipts)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceiptsRequest:
@@ -127,6 +132,7 @@ def list_sender_receipts(
             pages[skip, limit] = select_entry_pages(
                 connection, wanted, without=hidden, skip=skip, limit=limit
             )
+    loaded_at = time.monotonic()
 
     def page(request: ReceiptsRequest) -> ReceiptPage | AxisError:
         if senders.get(request.package_id) != request.system_id:
@@ -134,7 +140,7 @@ def list_sender_receipts(
         entries, counts = pages[request.skip, request.limit]
         shown = _select_steps(e for e in entries if e.package_id == request.package_id)
         try:
-            receipts = list(source.iter_receipts(shown))
+            receipts = list(source.iter_receipts(shown, loaded_at=loaded_at))
         except AxisError as error:
             return error
         return ReceiptPage(receipts=receipts, count=counts.get(request.package_id, 0))
@@ -276,8 +282,11 @@ class ReceiptSource:
         self._settings = settings
         self._newest: dict[int, _CheckpointCache] = {}
         self._lock = threading.Lock()
+        self._woken_at = float("-inf")  #: when the notary was last asked for a checkpoint
         self._nodes = lru_cache(maxsize=4)(
-            lambda log: TileNodes(get_tile_folder(settings, log).read, 0, kept=MAX_CACHED_TILES)
+            lambda log: TileNodes(
+                open_log_tiles(engine, settings, log).read, 0, kept=MAX_CACHED_TILES
+            )
         )
         self._subtrees = lru_cache(maxsize=4)(self._make_subtree_hasher)
         self._prove = lru_cache(maxsize=256)(self._make_proof)  # recipients share an acceptance
@@ -295,6 +304,7 @@ class ReceiptSource:
         With ``stamped`` the earliest checkpoint with a time stamp is preferred. ``within`` is a
         checkpoint to use for all entries. ``loaded_at`` is the monotonic time at which the entries
         were read. Checkpoints that were read after it are not read again for an unsigned entry.
+        An unsigned entry wakes the notary.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -302,6 +312,7 @@ class ReceiptSource:
             AxisError: ``ledger.opening-mismatch``: the stored entry was modified.
         """
         last: _StampedLookup | None = None
+        began = loaded_at or time.monotonic()
         for entry in entries:
             signed = None
             if (log := entry.log) is not None and (index := entry.leaf_index) is not None:
@@ -309,6 +320,9 @@ class ReceiptSource:
                     last = _StampedLookup(log, index, self._find_stamped_checkpoint(log, index))
                 signed = within or (last and last.signed)
                 signed = signed or self._find_checkpoint(log, index, loaded_at)
+            if signed is None and self._woken_at <= began:
+                self._woken_at = time.monotonic()
+                wake_notary(self.engine)
             yield LedgerReceipt(entry=entry, proof=self._prove(entry, signed) if signed else None)
 
     def _make_proof(self, entry: StoredLedgerEntry, signed: SignedCheckpoint) -> InclusionProof:
@@ -371,7 +385,7 @@ class ReceiptSource:
     def _read_newest(self, log: int) -> list[SignedCheckpoint]:
         """Return the newest cosigned checkpoint, followed by the newest signed checkpoint."""
         quorum = max(self._settings.notary.witness_quorum, 1)
-        with transaction(self.engine) as connection:
+        with open_read_connection(self.engine) as connection:
             return [
                 signed._replace(note=select_cosigned_note(connection, signed))
                 for signed in (

@@ -19,9 +19,9 @@ from axis.ledger.logs import get_segment, make_log_number, parse_log_number
 from axis.ledger.merkle import compute_root_hash
 from axis.ledger.note import ED25519, VerifierKey, parse_exact_note
 from axis.ledger.tiles import TileNodes
+from axis.services.ledger.log_tiles import open_log_tiles
 from axis.services.ledger.signing import (
     get_signer_state_folder,
-    get_tile_folder,
     load_named_signer,
 )
 from axis.settings import Settings
@@ -137,7 +137,7 @@ def is_contradicted(
     last = find_last_checkpoint(connection, log)
     if last is not None and 0 < signed.size < last.size:
         with suppress(AxisError):  # this machine may lack the tiles
-            nodes = TileNodes(get_tile_folder(settings, log).read, last.size)
+            nodes = TileNodes(open_log_tiles(connection.engine, settings, log).read, last.size)
             return compute_root_hash(nodes, signed.size) != signed.root
     return False
 

@@ -8,11 +8,13 @@ because then either the folder or the database was tampered with.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from axis.durable import open_durably, sync_folder, write_durably
 from axis.errors import AxisError
+from axis.ledger.merkle import HASH_BYTES
 from axis.ledger.tiles import TILE_WIDTH, LedgerTile
 
 _CHECKPOINT_FILE: Final = "checkpoint"
@@ -25,20 +27,23 @@ class TileFolder:
         self.path = path
 
     def read(self, tile: LedgerTile) -> bytes:
-        """Read a tile, deriving a partial tile from the full one if necessary.
+        """Read a tile. A partial tile is cut from a wider one if necessary.
 
         Raises:
-            AxisError: ``ledger.tile-missing``: neither the tile nor its full tile exists.
+            AxisError: ``ledger.tile-missing``: neither the tile nor a wider one exists.
         """
+        path, full = self.path / tile.path, tile._replace(width=TILE_WIDTH)
+        with suppress(OSError):
+            return path.read_bytes()
+        # The full tile is tried last, because it exists before the partial ones are deleted.
+        with suppress(OSError, ValueError):
+            widths = [int(each.name) for each in path.parent.iterdir() if each.name.isdecimal()]
+            if tile != full and (width := max(widths)) > tile.width:
+                return derive_partial_tile(tile, path.with_name(str(width)).read_bytes())
         try:
-            return (self.path / tile.path).read_bytes()
-        except OSError:
-            pass
-        try:
-            full = (self.path / LedgerTile(tile.level, tile.number).path).read_bytes()
+            return derive_partial_tile(tile, (self.path / full.path).read_bytes())
         except OSError as error:
             raise AxisError("ledger.tile-missing", path=tile.path) from error
-        return derive_partial_tile(tile, full)
 
     def write(self, tiles: Iterable[tuple[LedgerTile, bytes]]) -> None:
         """Write tiles durably and delete any partial tiles that they supersede.
@@ -76,6 +81,12 @@ class TileFolder:
         except FileNotFoundError:
             return None
 
+    def read_size(self) -> int:
+        """Return the size that the published checkpoint claims, or 0 if it states none."""
+        with suppress(IndexError, ValueError):
+            return max(int((self.read_checkpoint() or "").split("\n")[1]), 0)
+        return 0
+
     @property
     def published_at(self) -> int:
         """The publication time of the checkpoint in nanoseconds, or 0 if there is none."""
@@ -90,9 +101,9 @@ class TileFolder:
 
 
 def derive_partial_tile(tile: LedgerTile, full: bytes) -> bytes:
-    """Derive a partial tile or entry bundle from the full tile that replaced it."""
+    """Derive a partial tile or entry bundle from a wider one."""
     if tile.level is not None:
-        return full[: tile.width * len(full) // TILE_WIDTH]
+        return full[: tile.width * HASH_BYTES]
     return full[: _find_entry_end_offset(full, tile.width)]
 
 

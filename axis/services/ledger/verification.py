@@ -24,8 +24,9 @@ from axis.ledger.locate import TrustedTiles, compute_root_from_tiles, locate_mis
 from axis.ledger.logs import parse_log_number
 from axis.ledger.note import VerifierKey, parse_exact_note
 from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, check_ledger_rows
-from axis.ledger.tiles import TILE_WIDTH
+from axis.ledger.tiles import TILE_WIDTH, TileReader
 from axis.services.ledger.bodycheck import find_damaged_bodies
+from axis.services.ledger.log_tiles import LogTiles
 from axis.services.ledger.rollback import find_first_open_log
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
@@ -179,7 +180,7 @@ def verify_segment(
             findings += find_damaged_bodies(
                 connection, open_configured_body_store(task.bodies), rows
             )
-    tiles = locate_mismatches(trusted, TileFolder(Path(task.folder)).read, start, hashes)
+    tiles = locate_mismatches(trusted, _open_tiles(engine, task), start, hashes)
     inner = {}
     for size in sizes:
         since = hashes[(size - start) // TILE_WIDTH * TILE_WIDTH : size - start]
@@ -278,8 +279,14 @@ def _filter_sizes_in_segment(sizes: Sequence[int], start: int) -> list[int]:
 
 
 def _open_resources(task: LogVerificationTask) -> tuple[sa.Engine, TrustedTiles]:
-    trusted = TrustedTiles(TileFolder(Path(task.folder)).read, task.size, task.root)
-    return open_engine(task.url), trusted
+    engine = open_engine(task.url)
+    return engine, TrustedTiles(_open_tiles(engine, task), task.size, task.root)
+
+
+def _open_tiles(engine: sa.Engine, task: LogVerificationTask) -> TileReader:
+    """Return the folder's tiles. It may be behind the database if it has a checkpoint."""
+    folder = TileFolder(Path(task.folder))
+    return LogTiles(engine, task.log, folder).read if folder.read_size() else folder.read
 
 
 #: Resources that a worker process opens once; it exits after this verification.

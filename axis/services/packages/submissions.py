@@ -81,8 +81,7 @@ def read_acceptance_receipts(
     accepted = [
         entry
         for entry in entries
-        if entry.leaf_index is not None
-        and parse_leaf(entry.leaf).event == LedgerEvent.SUBMISSION_ACCEPTANCE.value
+        if parse_leaf(entry.leaf).event == LedgerEvent.SUBMISSION_ACCEPTANCE.value
     ]
     return {
         receipt.entry.package_id: str(receipt.proof)

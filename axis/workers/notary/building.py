@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Final
 
 import sqlalchemy as sa
 
 from axis.errors import AxisError
+from axis.ledger.checkpoint import parse_checkpoint
 from axis.ledger.growth import IncrementalMerkleTree
 from axis.ledger.merkle import hash_leaf
+from axis.ledger.note import parse_note
 from axis.ledger.tiles import TILE_HEIGHT, TILE_WIDTH, LedgerTile, parse_bundle, split_tile
 from axis.services.ledger.tilefolder import TileFolder
 from axis.store.ledger import list_leaves_in_range
@@ -33,6 +36,7 @@ class MerkleTreeBuilder:
         self._log = log
         self._folder = folder
         self._tree = IncrementalMerkleTree()
+        self._written = 0  #: the size of the tree when its tiles were last written
 
     @property
     def root(self) -> bytes:
@@ -40,24 +44,35 @@ class MerkleTreeBuilder:
         return self._tree.root
 
     def restore(self, size: int, root: bytes | None) -> None:
-        """Restore the Merkle tree of a given size from its stored tiles.
+        """Restore the Merkle tree of a given size, and write its tiles if it has this root.
 
-        If the tiles do not match ``root``, the tree is rebuilt from the database.
+        Without tiles that match ``root``, the tree continues from the published checkpoint with
+        the entries in the database, or is rebuilt from all of them.
         """
         tree = self._load_tree_from_tiles(size, root)
+        if tree is None and 0 < self._folder.read_size() < size:
+            with suppress(AxisError):
+                published = parse_checkpoint(parse_note(self._folder.read_checkpoint() or "").text)
+                tree = self._load_tree_from_tiles(min(published.size, size), published.root)
         self._tree = IncrementalMerkleTree() if tree is None else tree
-        if tree is None:
-            self.grow(size)
+        self.extend(size)
+        if root in (None, self.root):
+            self.write_tiles()
 
     def grow(self, size: int) -> None:
-        """Extend the Merkle tree to ``size`` entries and write the missing tiles.
+        """Extend the Merkle tree to ``size`` entries and durably write the missing tiles.
 
-        The tiles are durably stored when this method returns.
+        See :meth:`extend` and :meth:`write_tiles` for the errors.
+        """
+        self.extend(size)
+        self.write_tiles()
+
+    def extend(self, size: int) -> None:
+        """Extend the Merkle tree to ``size`` entries. Its last tiles are not written yet.
 
         Raises:
             AxisError: ``notary.rewritten``: the database does not have this many consecutive
                 entries.
-            AxisError: ``ledger.tile-conflict``: a tile already exists with different content.
         """
         while self._tree.size < size:
             stop = min(self._tree.size + _TILE_FLUSH_ENTRIES, size)
@@ -69,7 +84,18 @@ class MerkleTreeBuilder:
                 raise AxisError(
                     "notary.rewritten", size=stop, where="the database, where entries are missing"
                 )
+            if stop < size:
+                self.write_tiles()
+
+    def write_tiles(self) -> None:
+        """Durably write the tiles of the entries that were added since the last call.
+
+        Raises:
+            AxisError: ``ledger.tile-conflict``: a tile already exists with different content.
+        """
+        if self._written != self._tree.size:
             self._folder.write(self._tree.cut())
+            self._written = self._tree.size
 
     def _load_tree_from_tiles(self, size: int, root: bytes | None) -> IncrementalMerkleTree | None:
         """Load the Merkle tree from its stored tiles.

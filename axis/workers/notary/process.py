@@ -22,6 +22,7 @@ from axis.services.ledger.witness_monitor import WitnessMonitor
 from axis.settings import Settings
 from axis.store.ledger import has_inbox_entries
 from axis.store.lock import RoleLock, hold_role_lock
+from axis.store.notary_signal import open_notary_signal
 from axis.workers.notary.standby import StandbyNotary
 from axis.workers.notary.term import ActiveNotary
 
@@ -31,6 +32,7 @@ _STANDBY_RETRY_S: Final = 1.0  #: seconds between a standby's attempts to get th
 #: and, if witnesses are configured, new cosignatures.
 _IDLE_ROUND_INTERVAL_S: Final = 10.0
 _WITNESS_ROUND_INTERVAL_S: Final = 1.0
+_STOP_CHECK_INTERVAL_S: Final = 0.25
 
 
 def get_utc_now() -> datetime:
@@ -109,22 +111,43 @@ def _run_as_active_notary(
     _LOG.info("this notary is now active", extra={"epoch": term.epoch})
     # 2. Witnesses and time stamps are handled in a thread, so that their outages delay nothing
     #    here. It starts after the history check, and completes it for unavailable witnesses.
-    with WitnessMonitor(engine, settings, now, unchecked=term.check_history()) as witnesses:
+    with (
+        WitnessMonitor(engine, settings, now, unchecked=term.check_history()) as witnesses,
+        open_notary_signal(engine, is_notary=True) as signal,
+    ):
+        notary = settings.notary
+        interval_s, rate = notary.interval_ms / 1000, notary.checkpoints_per_s
+        idle_s = _WITNESS_ROUND_INTERVAL_S if notary.witnesses else _IDLE_ROUND_INTERVAL_S
+        tick_at = allowed_at = time.monotonic()
+        idle_until = elapsed()
         while not stop.is_set():
-            # 3. Order all pending entries, build the tree, sign and publish.
-            placed = term.run_round()
+            # 3. Sleep until a request waits for a signature, or until the timer's next tick.
+            left_s = max(tick_at - time.monotonic(), 0)
+            is_requested = signal.wait(min(left_s, _STOP_CHECK_INTERVAL_S))
+            if is_tick := time.monotonic() >= tick_at:
+                # Check that we still hold the lock and that no witness contradicts the log.
+                witnesses.check()
+                has_work = lock.run_query(has_inbox_entries) or not term.is_published
+                is_due, tick_at = has_work or elapsed() >= idle_until, time.monotonic() + interval_s
+            if not (is_requested or (is_tick and is_due)):
+                continue
+            # 4. Keep the limit on checkpoints. The requests that arrive meanwhile share this round.
+            if stop.wait(allowed_at - time.monotonic()):
+                break
+            signal.wait(0)
+            began = time.monotonic()
+            # 5. Order the pending entries and sign. Only the timer publishes the tiles.
+            placed = term.run_round(publish=is_tick)
+            if term.can_sign:
+                signal.send()
+            if is_tick:
+                tick_at, idle_until = time.monotonic() + interval_s, elapsed() + idle_s
             if placed:
+                allowed_at = began + 1 / rate
                 increment_counter("axis_entries_placed", placed)
                 _LOG.debug("entries sequenced", extra={"count": placed})
-            # 4. Wait for more. Meanwhile check that we still hold the lock and no witness
-            #    contradicts the log.
-            until = elapsed() + (
-                _WITNESS_ROUND_INTERVAL_S if settings.notary.witnesses else _IDLE_ROUND_INTERVAL_S
-            )
-            while not stop.wait(settings.notary.interval_ms / 1000):
-                witnesses.check()
-                if lock.run_query(has_inbox_entries) or elapsed() >= until:
-                    break
+        if not term.is_published:
+            term.run_round()
 
 
 def _get_process_identity() -> str:

@@ -81,18 +81,16 @@ class LogPublisher(MerkleTreeBuilder):
         # 1. Collect the signed checkpoints; the database must have at least as many entries.
         with transaction(engine) as connection:
             recorded = find_last_checkpoint(connection, log)
-            self._head = find_log_size(connection, log) or 0
+            head = find_log_size(connection, log) or 0
         checkpoints = self._load_known_checkpoints(recorded)
         last = max(checkpoints, key=lambda checkpoint: checkpoint.size, default=None)
-        if last is not None and last.size > self._head:
-            raise AxisError(
-                "notary.rolled-back", expected=last.size, got=self._head, where=last.where
-            )
+        if last is not None and last.size > head:
+            raise AxisError("notary.rolled-back", expected=last.size, got=head, where=last.where)
         # 2. Restore the tree at the last checkpoint, from the tiles or from the database.
         size = last.size if last else 0
         self.restore(size, last.root if last else None)
         # 3. The tree must reproduce every signed root.
-        for checkpoint in checkpoints:
+        for checkpoint in sorted(checkpoints, key=lambda checkpoint: -checkpoint.size):
             if self._compute_root_at(checkpoint.size) != checkpoint.root:
                 raise AxisError("notary.rewritten", size=checkpoint.size, where=checkpoint.where)
         # 4. Record a signed checkpoint that is not in the database, after a crash or a restored
@@ -114,8 +112,21 @@ class LogPublisher(MerkleTreeBuilder):
         """The number of entries in the last checkpoint."""
         return self._signed.size if self._signed else 0
 
-    def advance(self, check_clock: Callable[[], datetime]) -> int:
+    @property
+    def is_published(self) -> bool:
+        """Whether the folder has the tiles of the last checkpoint."""
+        return self._written >= self.size
+
+    def advance(
+        self, check_clock: Callable[[], datetime], *, size: int | None = None, publish: bool = True
+    ) -> int:
         """Build, sign and publish all entries after the last checkpoint.
+
+        Args:
+            check_clock: returns the time of the signature.
+            size: the size of the log, if the caller has just read it.
+            publish: with False, a later call writes the tiles and the checkpoint to the folder.
+                A log's first checkpoint is always published.
 
         Returns:
             The number of newly signed entries.
@@ -126,11 +137,16 @@ class LogPublisher(MerkleTreeBuilder):
             AxisError: ``ledger.tile-conflict``: a tile already exists with different content.
         """
         # 1. Extend the tree. After a crash here, the correct tiles are found and kept.
-        with transaction(self._engine) as connection:
-            self._head = find_log_size(connection, self._log) or 0
-        self.grow(self._head)
+        if size is None:
+            with transaction(self._engine) as connection:
+                size = find_log_size(connection, self._log) or 0
+        self.extend(size)
+        if publish := publish or self._signed is None:
+            self.write_tiles()
         if self._signed is not None and self._signed.size == self._tree.size:
             self._record_late(check_clock)
+            if not publish:
+                return 0
             # Witnesses cosign published checkpoints; their signature lines are added as they
             # arrive.
             with transaction(self._engine) as connection:
@@ -153,8 +169,10 @@ class LogPublisher(MerkleTreeBuilder):
             self._record(connection, signed, now)
         added = signed.size - self.size
         self._signed, self._signed_at, self._unrecorded = signed, now, None
-        # 5. Publish it. After a crash here, the next round publishes it.
-        self._publish(signed.note)
+        # 5. Publish it. After a crash before that, the next notary writes the missing tiles from
+        #    the database, once they have given the signed root.
+        if publish:
+            self._publish(signed.note)
         return added
 
     def _sign(self) -> KnownCheckpoint:
@@ -209,6 +227,8 @@ class LogPublisher(MerkleTreeBuilder):
         return str(SignedNote(text=whole.text, signatures=tuple(signatures)))
 
     def _compute_root_at(self, size: int) -> bytes:
+        if size == self._tree.size:
+            return self.root
         return compute_root_hash(TileNodes(self._folder.read, self._tree.size), size)
 
     def _compare_records(self, start: int, stop: int) -> None:

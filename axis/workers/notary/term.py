@@ -80,8 +80,20 @@ class ActiveNotary:
                 "no signing key is configured; ledger entries will be sequenced but not signed"
             )
 
-    def run_round(self) -> int:
+    @property
+    def can_sign(self) -> bool:
+        """Whether a signing key is configured."""
+        return self._signs
+
+    @property
+    def is_published(self) -> bool:
+        """Whether the tile folder has everything that was signed."""
+        return self._publisher is None or self._publisher[1].is_published
+
+    def run_round(self, *, publish: bool = True) -> int:
         """Order and sign all pending entries, and return how many were added to the log.
+
+        Without ``publish``, the tile folder is left to a later round, unless there is a backlog.
 
         Raises:
             AxisError: nothing more was signed; the code gives the reason.
@@ -102,8 +114,9 @@ class ActiveNotary:
                     connection, log=log, epoch=self.epoch, limit=self._settings.notary.batch
                 )
             placed += moved.placed
-            self._publish(log)
-            if moved.taken < self._settings.notary.batch:
+            has_backlog = moved.taken >= self._settings.notary.batch
+            self._publish(log, size=moved.size, publish=publish or has_backlog)
+            if not has_backlog:
                 return placed
 
     def check_history(self) -> list[str]:
@@ -166,7 +179,7 @@ class ActiveNotary:
         )
         return build_continuation_entry(ended, get_log_origin(self._settings, log), now)
 
-    def _publish(self, log: int) -> None:
+    def _publish(self, log: int, *, size: int | None = None, publish: bool = True) -> None:
         if not self._signs:
             return
         is_over = self._overlap_until and self._overlap_until <= self._clock.check(signed_at=None)
@@ -176,7 +189,9 @@ class ActiveNotary:
         signed_at, now = publisher.signed_at, self._clock.check(signed_at=None)
         if signed_at and signed_at > now and self._is_trusted(now):
             signed_at = None  # the clock was ahead at the last signature
-        publisher.advance(lambda: self._clock.check(signed_at=signed_at))
+        publisher.advance(
+            lambda: self._clock.check(signed_at=signed_at), size=size, publish=publish
+        )
 
     def _is_trusted(self, now: datetime) -> bool:
         with transaction(self._engine) as connection:

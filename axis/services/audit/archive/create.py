@@ -97,7 +97,7 @@ def create_audit_file(
         # 2. Write the rows and their proofs.
         tables = CsvTables(folder, order.part_rows)
         with (folder / PROOFS_FILE).open("wb") as file:
-            proofs = ProofWriter(file.write, settings, plan.signed, plan.boundaries)
+            proofs = ProofWriter(file.write, engine, settings, plan.signed, plan.boundaries)
             RowWriter(engine, directory, order, plan, tables, proofs).write(
                 now, lambda done, size: progress(_ROWS_SHARE * done // size, 1000)
             )

@@ -7,6 +7,7 @@ from itertools import pairwise
 from typing import Final
 
 import msgspec
+import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.commitments import SALT_SLICES, derive_field_salts
@@ -14,7 +15,7 @@ from axis.ledger.entry import StoredLedgerEntry
 from axis.ledger.merkle import MerkleFrontier, build_inclusion_proof, hash_leaf, list_covering_nodes
 from axis.ledger.tiles import TileNodes
 from axis.services.audit.archive.layout import Position, ProofLine
-from axis.services.ledger.signing import get_tile_folder
+from axis.services.ledger.log_tiles import open_log_tiles
 from axis.settings import Settings
 from axis.store.checkpoints import SignedCheckpoint
 
@@ -41,6 +42,7 @@ class ProofWriter:
     def __init__(
         self,
         write: Callable[[bytes], object],
+        engine: sa.Engine,
         settings: Settings,
         signed: Mapping[int, SignedCheckpoint],
         boundaries: Collection[Position],
@@ -48,7 +50,7 @@ class ProofWriter:
         """Start before the first log. No node will cross one of ``boundaries``."""
         self._write, self._signed, self._boundaries = write, signed, boundaries
         self._nodes = {
-            log: TileNodes(get_tile_folder(settings, log).read, each.size, kept=64)
+            log: TileNodes(open_log_tiles(engine, settings, log).read, each.size, kept=64)
             for log, each in signed.items()
         }
         self._open_logs, self._tree = sorted(signed, reverse=True), MerkleFrontier()

@@ -1,0 +1,49 @@
+"""Every request for a receipt wakes the notary, and answers with receipts that verify."""
+
+from __future__ import annotations
+
+import base64
+
+from axis.ledger.merkle import verify_consistency
+from axis.ledger.note import parse_verifier_key
+from axis.ledger.receipt import verify_receipt
+from axis.services.installation.key_files import create_notary_key
+from tests.support.documents import G22, H14, document, package
+from tests.support.gateway import EDXML, Gateway
+from tests.support.ledger import NO_TIMER_MS, running_notary
+
+
+async def test_receipts_are_signed_on_request_and_prove_a_consistent_log(gateway: Gateway):
+    axis, sender, receiver = gateway.axis, gateway.of("vpcp"), gateway.of("khac")
+    if not (key_file := axis.settings.path(axis.settings.notary.key)).exists():
+        create_notary_key(key_file)
+    letters = [axis.sign(G22, package(document(number, to=(H14,)))) for number in (1, 2)]
+    with running_notary(axis.engine, axis.settings, interval_ms=NO_TIMER_MS):
+        pages = []
+        for letter in letters:
+            headers = EDXML | {"prefer": "wait=20, receipts"}
+            sent = await sender.post("/v1/packages", content=letter, headers=headers)
+            pages.append(sent.json()["receipts"])
+        first, second = (await receiver.get("/v1/mailbox")).json()["items"]
+        await receiver.get(f"/v1/deliveries/{first['delivery_id']}/body")
+        confirmed = await receiver.post(
+            "/v1/deliveries/confirm?receipts=true&wait=5",
+            json={"delivery_ids": [first["delivery_id"]]},
+        )
+        pages.append(confirmed.json()["items"][0]["receipts"])
+        await receiver.get(f"/v1/deliveries/{second['delivery_id']}/body")
+        for _ in range(400):  # a busy machine can take longer than the brief wait of one request
+            page = (await receiver.get(f"/v1/deliveries/{second['delivery_id']}/receipts")).json()
+            if all(item["receipt"] for item in page["items"]):
+                break
+        key = parse_verifier_key((await sender.get("/v1/ledger/key")).text.strip())
+        signed = [
+            verify_receipt(item["receipt"].encode(), key).signed.checkpoint
+            for each in (*pages, page)
+            for item in each["items"]
+        ]
+        old, new = signed[0], signed[-1]
+        proof = (await sender.get(f"/v1/ledger/consistency?old={old.size}&new={new.size}")).json()
+    assert (old.size, new.size) == (2, 7)
+    path = [base64.b64decode(node) for node in proof["path"]]
+    verify_consistency(old.size, new.size, path, old.root, new.root)
