@@ -14,6 +14,9 @@ import sqlalchemy as sa
 from axis.store.review import note_statement
 from axis.store.tables.base import METADATA
 
+_CURSORS_KEY: Final = "axis cursors"
+_MAX_KEPT_CURSORS: Final = 16
+
 
 def insert_rows(
     connection: sa.Connection, table: sa.Table, rows: Sequence[Mapping[str, Any]]
@@ -50,16 +53,50 @@ def open_raw_cursor(connection: sa.Connection, statement: str) -> Iterator[Any]:
     Parameters are written ``$1``, ``$2`` and so on. With more than 50 of its own placeholders, the
     driver would parse the statement again each time.
     """
+    with _translate_driver_errors(connection, statement), _create_cursor(connection) as cursor:
+        yield cursor
+
+
+def run_frequent_statement(
+    connection: sa.Connection, statement: str, values: Sequence[Any] = ()
+) -> list[Any]:
+    """Run a statement of every batch on PostgreSQL, and return its rows, if it has any.
+
+    The statement keeps its cursor, because SQLAlchemy's work and the driver's choice of adapters
+    would cost as much as running it. Parameters are written as for :func:`open_raw_cursor`.
+    """
+    cursors: dict[str, Any] = connection.info.setdefault(_CURSORS_KEY, {})
+    with _translate_driver_errors(connection, statement):
+        cursor = cursors.pop(statement, None) or _create_cursor(connection)
+        cursors[statement] = cursor.execute(statement, values)
+        if len(cursors) > _MAX_KEPT_CURSORS:
+            del cursors[next(iter(cursors))]
+        return cursor.fetchall() if cursor.rownumber is not None else []
+
+
+def _create_cursor(connection: sa.Connection) -> Any:
     from psycopg import RawCursor
 
+    driver: Any = connection.connection.driver_connection
+    return RawCursor(driver)
+
+
+@contextmanager
+def _translate_driver_errors(connection: sa.Connection, statement: str) -> Iterator[None]:
     note_statement(connection, statement)
     driver: Any = connection.connection.driver_connection
     try:
-        with RawCursor(driver) as cursor:
-            yield cursor
+        yield
     except get_driver_error_class() as error:
+        if driver.closed:
+            connection.invalidate()
         raise sa.exc.DBAPIError.instance(
-            statement, None, error, get_driver_error_class(), dialect=connection.dialect
+            statement,
+            None,
+            error,
+            get_driver_error_class(),
+            connection_invalidated=driver.closed,
+            dialect=connection.dialect,
         ) from error
 
 
@@ -134,9 +171,7 @@ def insert_into_tables(connection: sa.Connection, new: Sequence[InsertBatch]) ->
             (batch.table, tuple(batch.columns.items()), len(batch.rows)) for batch in new
         )
         values = tuple(value for batch in new for row in batch.rows for value in row)
-        statement = _build_multi_insert(tables)
-        with open_raw_cursor(connection, statement) as cursor:
-            cursor.execute(statement, values)
+        run_frequent_statement(connection, _build_multi_insert(tables), values)
 
 
 @lru_cache(maxsize=256)

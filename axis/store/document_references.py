@@ -12,7 +12,7 @@ import sqlalchemy as sa
 from axis.delivery.document import is_real_document_number
 from axis.delivery.status_rules import SENDER_STATUSES
 from axis.formats.spelling import list_spelling_variants
-from axis.store.bulk import is_postgresql
+from axis.store.bulk import is_postgresql, run_frequent_statement
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.documents import DOCUMENT
 
@@ -34,10 +34,10 @@ order by package.decided_at, package.id
 """  # noqa: S608  constants only
 #: One lookup for each value: a plan that is prepared while the table is small would read it all.
 _SELECT_KNOWN_SQL: Final = """
-select id, fingerprint, name from unnest((select %b::bytea[])) as wanted cross join lateral (
+select id, fingerprint, name from unnest((select $1::bytea[])) as wanted cross join lateral (
   select * from document where fingerprint = wanted limit 1
 ) same
-union all select id, null, name from unnest((select %b::text[])) as wanted cross join lateral (
+union all select id, null, name from unnest((select $2::text[])) as wanted cross join lateral (
   select * from document where fingerprint is null and name = wanted offset 0
 ) stub
 """
@@ -56,7 +56,8 @@ def find_known_documents(
 ) -> list[KnownDocument]:
     """Return the documents with the given fingerprints, and the stubs with the given names."""
     if is_postgresql(connection):
-        rows = connection.exec_driver_sql(_SELECT_KNOWN_SQL, (list(fingerprints), list(stub_names)))
+        values = list(fingerprints), list(stub_names)
+        rows = run_frequent_statement(connection, _SELECT_KNOWN_SQL, values)
         return [KnownDocument(*row) for row in rows]
     c = DOCUMENT.c
     query = sa.select(c.id, c.fingerprint, c.name)

@@ -25,6 +25,7 @@ from axis.store.bulk import (
     insert_into_tables,
     insert_rows,
     is_postgresql,
+    run_frequent_statement,
     select_rows_by_ids,
 )
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
@@ -47,7 +48,7 @@ _SELECT_SENDERS_SQL: Final = build_select_by_ids(PACKAGE, ("id", "system_id"), l
 _SELECT_EARLIER_SQL: Final = """
 select wanted.name, wanted.sender, package.id
 from (
-  select distinct * from unnest((select %b::text[]), (select %b::text[])) as pair(name, sender)
+  select distinct * from unnest((select $1::text[]), (select $2::text[])) as pair(name, sender)
 ) wanted
 cross join lateral (
   select id from package p
@@ -60,10 +61,10 @@ cross join lateral (
 _DOCUMENT_LOCK_NAMESPACE: Final = 16
 _VERDICTS_AND_EARLIER_SQL: Final = f"""
 select id, accepted, received_at, null as name, null as sender
-from unnest((select %b::uuid[])) as wanted
+from unnest((select $3::uuid[])) as wanted
 cross join lateral (select * from package where id = wanted limit 1) judged
 union all select id, null, null, name, sender from ({_SELECT_EARLIER_SQL}) earlier
-union all select null, null, null, null, null from unnest((select %b::int[])) as key
+union all select null, null, null, null, null from unnest((select $4::int[])) as key
   where pg_advisory_xact_lock_shared({_DOCUMENT_LOCK_NAMESPACE}, key)::text <> ''
 """  # noqa: S608  constants only
 _EXCLUSIVE_LOCK_SQL: Final = f"""
@@ -141,7 +142,7 @@ def find_earlier_packages(
         return {}
     if is_postgresql(connection):
         names, senders = zip(*named, strict=True)
-        rows = connection.exec_driver_sql(_SELECT_EARLIER_SQL, (list(names), list(senders)))
+        rows = run_frequent_statement(connection, _SELECT_EARLIER_SQL, (list(names), list(senders)))
         return {(row[0], row[1]): row[2] for row in rows}
     c = PACKAGE.c
     found = {}
@@ -189,9 +190,10 @@ def find_verdicts_and_predecessors(
     names, senders = zip(*named, strict=True)
     stored: dict[UUID, StoredVerdict] = {}
     earlier: dict[tuple[str, str], UUID] = {}
-    for package_id, accepted, received_at, name, sender in connection.exec_driver_sql(
+    for package_id, accepted, received_at, name, sender in run_frequent_statement(
+        connection,
         _VERDICTS_AND_EARLIER_SQL,
-        (list(ids), list(names), list(senders), _compute_lock_keys(names)),
+        (list(names), list(senders), list(ids), _compute_lock_keys(names)),
     ):
         if name is None:
             stored[package_id] = StoredVerdict(accepted, received_at.astimezone(UTC))

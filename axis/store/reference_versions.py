@@ -6,6 +6,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.store.bulk import is_postgresql, run_frequent_statement
 from axis.store.revocation import RevocationVersions
 from axis.store.tables.directory import DIRECTORY_VERSION
 from axis.store.tables.trust import REVOCATION_VERSION, TRUST_VERSION
@@ -18,7 +19,10 @@ _COUNTERS: Final = (
     REVOCATION_VERSION.c.crls,
     REVOCATION_VERSION.c.responses,
 )
-_SELECT_VERSIONS: Final = sa.select(*(sa.select(each).scalar_subquery() for each in _COUNTERS))
+_SELECT_VERSIONS: Final = "select " + ", ".join(  # noqa: S608  constants only
+    f"(select {each.name} from {each.table.name})"  # noqa: S608  constants only
+    for each in _COUNTERS
+)
 
 
 def select_all_versions(
@@ -28,7 +32,10 @@ def select_all_versions(
 
     A version is 0 if there is no data yet.
     """
-    row = connection.execute(_SELECT_VERSIONS).one()
+    if is_postgresql(connection):
+        (row,) = run_frequent_statement(connection, _SELECT_VERSIONS)
+    else:
+        row = connection.exec_driver_sql(_SELECT_VERSIONS).one()
     directory, registry, types, crls, responses = (version or 0 for version in row)
     return (directory, registry, types), RevocationVersions(crls, responses)
 
