@@ -49,8 +49,7 @@ def _get_former_attribute(module: ModuleType, name: str) -> object:
     This function is installed as the ``__getattr__`` of each module.
     """
     path = module.__name__
-    is_submodule = PathFinder.find_spec(name, vars(module).get("__path__", [])) is not None
-    if not (name.startswith("_") or is_submodule):
+    if not (name.startswith("_") or PathFinder.find_spec(name, vars(module).get("__path__", []))):
         table = load_alias_table()
         if target := table["names"].get(path, {}).get(name):
             home, _, current = target.rpartition(":")
