@@ -31,7 +31,7 @@ from axis.broker.errors import PublishUnconfirmedError
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.values import Delivery
 from axis.errors import AxisError, FaultCategory
-from axis.services.deliveries import BodyCorruptError
+from axis.services.deliveries.errors import BodyCorruptError
 from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest, DeliveryStepRequest
 from axis.services.deliveries.notices import get_delivery_attachment
 from axis.services.packages.submissions import read_acceptance_receipt

@@ -36,9 +36,10 @@ from adapters.gateway.refusals import as_refusal
 from adapters.web.files import serve_static_file
 from adapters.web.response import ConsoleResponse, FileDownload, redirect
 from adapters.web.uploads import parse_form_fields, read_form, read_form_with_files
+from axis.delivery.visibility import DocumentAccess
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.ledger.entry import EntrySealer
-from axis.services.accounts.access_log import DocumentAccess, record_access
+from axis.services.accounts.access_log import record_access
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import ConsoleUser, authenticate_session, require_csrf_token
 from axis.services.installation.commits import use_unblocked_engine

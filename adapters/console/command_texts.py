@@ -19,7 +19,7 @@ from adapters.console.naming import (
 )
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
-from axis.delivery.operator_actions import OperatorAction
+from axis.delivery.states import OperatorAction
 from axis.errors import Lang
 from axis.services.accounts.action_texts import ARGUMENT_LABELS, OFFICE_ARGUMENTS
 from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch, find_deliveries

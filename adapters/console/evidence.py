@@ -8,9 +8,9 @@ from typing import Final
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import build_document_scope
 from adapters.web.response import DownloadJob, FileDownload
+from axis.delivery.visibility import DocumentAccess
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
-from axis.services.accounts.access_log import DocumentAccess
 from axis.services.audit.evidence.access import require_history_in_scope
 from axis.services.audit.evidence.create import load_evidence_history, write_evidence_file
 from axis.services.search.trace.history import filter_history_for_office

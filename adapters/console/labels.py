@@ -11,8 +11,8 @@ from axis.bilingual import BilingualText, translated, untranslated
 from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES
 from axis.delivery.labels import DELIVERY_STATE_LABELS
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.operator_actions import OperatorAction
 from axis.delivery.reach import SystemReachability
+from axis.delivery.states import OperatorAction
 from axis.directory.values import (
     CodeScheme,
     OfficeKind,

@@ -20,10 +20,10 @@ from adapters.gateway.parameters import parse_uuid_parameter, validate_field_val
 from adapters.web.uploads import UploadedFile
 from axis.bilingual import BilingualText
 from axis.delivery.values import Package
+from axis.delivery.visibility import DocumentAccess
 from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError, Lang
 from axis.formats.days import parse_typed_date
-from axis.services.accounts.access_log import DocumentAccess
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import ConsoleUser

@@ -42,8 +42,8 @@ from axis import VIETNAM_TIMEZONE
 from axis.bilingual import untranslated
 from axis.delivery.causes import DELIVERY_CAUSES, UNROUTED_CAUSES, WAITING_CAUSES
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
-from axis.delivery.states import DeliveryState
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import DeliveryState, OperatorAction
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 from axis.services.accounts.admin_actions import AdminCommand, authorize_command, begin_admin_action

@@ -206,8 +206,7 @@ def sync(session: CommandSession, system_id: str, accept_short: bool, as_json: b
     from adapters.peer.process import create_vxp_client
     from adapters.peer.vxp_receiving import VxpReceiver
     from axis.services.accounts.os_account import get_os_account
-    from axis.services.peers.links import require_vxp_link
-    from axis.services.peers.office_list import OfficeListState
+    from axis.services.peers.links import OfficeListState, require_vxp_link
 
     engine, settings = session.engine, session.settings
     peer = require_vxp_link(engine, system_id)

@@ -13,7 +13,7 @@ from adapters.vxp.client import VxpClient
 from axis.directory.national_list import ListedOffice
 from axis.errors import AxisError
 from axis.services.peers import office_list
-from axis.services.peers.office_list import OfficeListState
+from axis.services.peers.links import OfficeListState, get_office_list_state
 from axis.settings import Settings
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ class VxpOfficeListReceiver:
         link = await asyncio.to_thread(office_list.load_link, engine, system_id)
         if link.failed_at:
             return 0  # a further failure would delay the attempt after the outage
-        last = office_list.get_office_list_state(link)
+        last = get_office_list_state(link)
         is_corrected = last.failure and last.failed_key != self.connection_key
         if last.tried_at is not None and not is_corrected:
             waiting = await asyncio.to_thread(office_list.list_waiting_times, engine, system_id)

@@ -22,7 +22,7 @@ from axis.delivery.dossiers import (
 )
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
-from axis.services.deliveries import BodyMissingError
+from axis.services.deliveries.errors import BodyMissingError
 from axis.services.packages import dossier_calls
 from axis.services.packages.dossier_calls import IncomingCall
 from axis.services.packages.errors import IntakeBusyError

@@ -18,10 +18,11 @@ from adapters.gateway.installation import GatewayServices
 from adapters.portal.dossiers import Destination, DossierService
 from adapters.portal.endpoint import EndpointUnavailableError, PortalEndpoint, RawAnswer
 from adapters.portal.requests import DOSSIER_SERVICES, JsonObject, read_code
+from axis.delivery.visibility import DocumentAccess
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.metrics import increment_counter
-from axis.services.accounts.access_log import DocumentAccess, record_access
+from axis.services.accounts.access_log import record_access
 
 CATALOGUES: Final = frozenset(
     {"LayThuTuc", "LayDanhSachTTHC", "LayDVC", "LayDanhMucCoQuan", "LayDanhMucLinhVuc"}

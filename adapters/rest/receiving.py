@@ -58,7 +58,7 @@ from axis.directory.records import get_code_at
 from axis.directory.values import to_micros
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
-from axis.services.deliveries import BodyMissingError
+from axis.services.deliveries.errors import BodyMissingError
 from axis.services.deliveries.mailbox import list_confirmed_page, list_pending_page
 from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest
 from axis.services.ledger.receipts import ReceiptPage, RecipientReceiptsRequest

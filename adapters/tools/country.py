@@ -19,9 +19,8 @@ from axis.services.message_types.subscribers import set_subscription_as_operator
 from axis.services.systems.credentials import issue_token
 from axis.settings import Settings
 from axis.store.directory import load_directory
-from axis.store.directory_changes import update_directory
+from axis.store.directory_changes import insert_connected_system, update_directory
 from axis.store.engine import transaction
-from axis.store.systems import insert_connected_system
 from axis.store.trust import insert_certificate, insert_certificate_binding
 from axis.trust.access.values import DEFAULT_SCOPES
 from axis.trust.certificates import Certificate, parse_leaf_certificate

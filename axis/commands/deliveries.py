@@ -94,7 +94,8 @@ def _run_operator_action(
 ) -> None:
     from uuid import uuid4
 
-    from axis.delivery.operator_actions import ActionRequest, OperatorAction
+    from axis.delivery.operator_actions import ActionRequest
+    from axis.delivery.states import OperatorAction
     from axis.services.accounts.os_account import get_os_account
     from axis.services.deliveries.actions import apply_operator_action
     from axis.services.deliveries.stuck import find_deliveries, require_deliveries, select_unrouted

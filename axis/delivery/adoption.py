@@ -20,7 +20,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.originals import place_document
+from axis.delivery.placement import place_document
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind
 from axis.delivery.values import Delivery, Package
 

@@ -40,18 +40,9 @@ from axis.delivery.earlier_recipients import (
     find_earlier_recipients,
     note_unknown_versions,
 )
-from axis.delivery.originals import (
-    add_addresses,
-    lacks_update,
-    list_awaiting_routes,
-    place_document,
-)
-from axis.delivery.reconciliation import (
-    add_address,
-    build_pending_route,
-    build_route_to_holder,
-    ensure_delivery,
-)
+from axis.delivery.originals import lacks_update, list_awaiting_routes
+from axis.delivery.placement import add_address, add_addresses, place_document
+from axis.delivery.reconciliation import build_pending_route, build_route_to_holder, ensure_delivery
 from axis.delivery.references import (
     DocumentMatch,
     DocumentReference,

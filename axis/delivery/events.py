@@ -28,7 +28,6 @@ from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
     ActionResult,
-    OperatorAction,
     apply_action,
     redirect_chain,
 )
@@ -46,7 +45,7 @@ from axis.delivery.rerouting import (
 )
 from axis.delivery.resubmission import Resubmission, apply_resubmissions
 from axis.delivery.routing import RoutingFacts, route_delivery
-from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState
+from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, OperatorAction
 from axis.delivery.statuses import apply_status, find_status_documents, match_status, route_status
 from axis.delivery.submission import PackageSubmission
 from axis.delivery.transitions import TIMESTAMP_STEP, apply_event, assign_ordered_times

@@ -19,13 +19,12 @@ from axis.delivery.national.ordering import list_waiting_uploads
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
-    OperatorAction,
     check_redirection,
     redirect_delivery,
 )
 from axis.delivery.restores import REPAIR_ROUTED_AT
 from axis.delivery.routing import NO_ROUTING_FACTS
-from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState
+from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, OperatorAction
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from enum import StrEnum
 from typing import Any, Final
 from uuid import UUID
 
@@ -23,6 +22,7 @@ from axis.delivery.states import (
     UNDELIVERED_STATES,
     DeliveryEvent,
     DeliveryState,
+    OperatorAction,
     build_transition_error,
 )
 from axis.delivery.status_rules import ChangeOutcome
@@ -37,16 +37,6 @@ from axis.ledger.events import LedgerEvent
 
 #: States of a delivery in which an operator can still send the document to its office.
 _RESENDABLE_STATES: Final = ENDED_STATES - {DeliveryState.RECALLED}
-
-
-class OperatorAction(StrEnum):
-    """An action that an operator can apply to deliveries."""
-
-    RETRY = "retry"  #: notify the system again
-    RELEASE = "release"  #: resume a held or parked delivery
-    PARK = "park"  #: set it aside
-    REDIRECT = "redirect"  #: deliver it to another office
-    GIVE_UP = "give-up"  #: end it, with a ledger entry for the sender
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

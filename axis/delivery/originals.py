@@ -25,12 +25,7 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.moves import may_repeat_returned_file, stop_returned_copies
-from axis.delivery.reconciliation import (
-    add_address,
-    build_pending_route,
-    carry_delivery,
-    ensure_delivery,
-)
+from axis.delivery.reconciliation import build_pending_route, carry_delivery, ensure_delivery
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ChangeKind
 from axis.delivery.submission import PackageSubmission
@@ -137,24 +132,6 @@ def apply_original(
     if not admission.from_peer:
         routes = [route for route in admission.routes if route.address in given]
         add_current_updates(documents, document, (*routes, *awaiting), now)
-
-
-def place_document(documents: DocumentSet, new: Document) -> Document:
-    """Add a new document, or add its package to the same document; return the result."""
-    document = documents.find_same_document(new)
-    if document is None:
-        documents.add_document(new)
-        return new
-    documents.link(document, new.id, is_part=True)
-    add_addresses(documents, document, new)
-    return document
-
-
-def add_addresses(documents: DocumentSet, document: Document, new: Document) -> None:
-    """Add the addresses of ``new`` to a document that does not have them."""
-    for office_id, recipient in new.recipients.items():
-        for address in recipient.addresses:
-            add_address(documents, document, office_id, address.code, address.group)
 
 
 def add_current_updates(

@@ -16,10 +16,11 @@ from msgspec import structs
 
 from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute
 from axis.delivery.causes import LINK_CAUSES, SUPERSEDED_CAUSE, LinkCause
-from axis.delivery.document import Document, RecipientAddress, is_change, is_update
+from axis.delivery.document import is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import get_priority_lane
+from axis.delivery.placement import add_address
 from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
@@ -175,24 +176,6 @@ def _add_delivery(
     if document := documents.get_owner(package.id):
         add_address(documents, document, route.office_id, route.address, route.group)
     return delivery
-
-
-def add_address(
-    documents: DocumentSet, document: Document, office_id: str, code: str, group: str | None
-) -> None:
-    """Record that an address leads to an office. It keeps the decisions from its former office."""
-    sent = filter(None, (documents.find_delivery_to(key, code) for key in document.package_ids))
-    known = (
-        address
-        for key in (office_id, *(delivery.office_id for delivery in sent))
-        if key in document.recipients
-        for address in document.recipients[key].addresses
-        if address.code == code
-    )
-    address = next(known, RecipientAddress(code))
-    documents.put_address(
-        document, office_id, structs.replace(address, group=address.group or group)
-    )
 
 
 def _close_obsolete_requests(documents: DocumentSet) -> None:

@@ -187,3 +187,13 @@ def build_transition_error(
     """Return the error for an event that is not allowed in a delivery's state."""
     kind = DeliveryEndedError if state in ENDED_STATES else TransitionRefusedError
     return kind(state=state.value, event=event.value)
+
+
+class OperatorAction(StrEnum):
+    """An action that an operator can apply to deliveries."""
+
+    RETRY = "retry"  #: notify the system again
+    RELEASE = "release"  #: resume a held or parked delivery
+    PARK = "park"  #: set it aside
+    REDIRECT = "redirect"  #: deliver it to another office
+    GIVE_UP = "give-up"  #: end it, with a ledger entry for the sender

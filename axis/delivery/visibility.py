@@ -1,8 +1,8 @@
-"""Decide which documents and deliveries a restricted account may see."""
+"""Decide which documents and deliveries a restricted account may see, and describe an access."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from uuid import UUID
 
@@ -57,3 +57,21 @@ class DocumentScope:
 def drop_confidential(entries: Iterable[StoredLedgerEntry]) -> Iterator[StoredLedgerEntry]:
     """Yield the entries that an office, its system or its province may learn of."""
     return (entry for entry in entries if not entry.is_confidential)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DocumentAccess:
+    """A document view or search that is to be recorded in the access log."""
+
+    who: str
+    action: str  #: a command such as ``trace``, or a page of the console such as ``/search``
+    packages: Collection[Package] = ()
+    delivery_ids: Collection[UUID] = ()  #: their packages are recorded
+    document: str | None = None  #: a name as typed; its whole history is shown, see :func:`gather`
+    names: Sequence[str] = ()  #: of the documents to which a list is limited
+    entry: int | UUID | None = None  #: a ledger entry; its package is recorded
+    log: int | None = None  #: the log that contains ``entry``; default: the newest
+    criteria: Sequence[str] = ()  #: names of the search criteria
+    #: a document number, or search words, of which only keyed digests are recorded
+    text: str = ""
+    why: str | None = None

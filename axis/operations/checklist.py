@@ -14,9 +14,10 @@ from axis.operations.alerts.recipients import list_latest_notifications, load_ma
 from axis.services.accounts.admin_actions import list_admin_actions
 from axis.services.installation.alarms import find_check_result
 from axis.services.peers.link_status import LinkStatus, find_used_directions
-from axis.services.systems.credentials import list_secrets, list_tokens
-from axis.services.systems.registry import find_calling_system
 from axis.settings import Settings
+from axis.store.access import select_secrets, select_tokens
+from axis.store.engine import read_transaction
+from axis.store.systems import list_last_requests
 
 
 class ChecklistStep(NamedTuple):
@@ -109,9 +110,11 @@ def _check_system(
     if not ready:
         state = "missing" if not local else "move" if has_link else "assign"
         return ChecklistStep("system", state, local and local[0])
-    if called := find_calling_system(engine, ready):
-        return ChecklistStep("system", "done", called)
-    holders = {each.system_id for each in list_tokens(engine, None) if each.term.holds(now)}
-    holders |= {each.system_id for each in list_secrets(engine, None) if each.term.holds(now)}
+    with read_transaction(engine) as connection:
+        calls = list_last_requests(connection)
+        if called := next((key for key in ready if key in calls), None):
+            return ChecklistStep("system", "done", called)
+        holders = {each.system_id for each in select_tokens(connection) if each.term.holds(now)}
+        holders |= {each.system_id for each in select_secrets(connection) if each.term.holds(now)}
     holder = next((key for key in ready if key in holders), "")
     return ChecklistStep("system", "waiting" if holder else "credential", holder or ready[0])

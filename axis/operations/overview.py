@@ -38,7 +38,7 @@ from axis.services.deliveries.totals import (
     count_stuck_deliveries,
 )
 from axis.services.installation.alarms import list_alarms
-from axis.services.ledger.rollback import find_rollback
+from axis.services.ledger.stops import find_stop
 from axis.services.peers.link_status import (
     LinkState,
     LinkStatus,
@@ -200,7 +200,7 @@ def load_overview(
     peers = list_link_statuses(engine, now, vxp_only=scope is not None) if sees_links else []
     links = [link for link in peers if link.peer.vxp_system_id is not None]
     tasks = [
-        *_iter_axis_tasks(engine, settings, health),
+        *_iter_axis_tasks(engine, health),
         *(task for link in peers for task in _iter_link_tasks(link, now, lang)),
         *_iter_office_tasks(connections),
         *_iter_delivery_tasks(totals, lang, has_links=bool(links)),
@@ -301,11 +301,11 @@ def _add_documents(
     )
 
 
-def _iter_axis_tasks(
-    engine: sa.Engine, settings: Settings, health: AxisHealth
-) -> Iterator[ProvinceTask]:
+def _iter_axis_tasks(engine: sa.Engine, health: AxisHealth) -> Iterator[ProvinceTask]:
     states = health.components
-    if stop := find_rollback(engine, settings, is_stored=True):
+    with read_transaction(engine) as connection:
+        stop = find_stop(connection)
+    if stop:
         yield ProvinceTask(FlowState.STOPPED, "restored", stop.refusal)
     if failing := [name for name, state in states.items() if state is ComponentState.WRONG]:
         is_vital = not {"relay", "broker", "database"}.isdisjoint(failing)

@@ -20,6 +20,7 @@ from axis.directory.change import DirectoryChange
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.records import RECORD_FIELD_BY_FACT_TYPE, OfficeRecord, SnapshotFact, StoredFact
 from axis.directory.snapshot import Directory
+from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import (
     MAX_TIMESTAMP,
     MIN_TIMESTAMP,
@@ -28,6 +29,7 @@ from axis.directory.values import (
     MemberFact,
     OfficeFact,
     ParentFact,
+    ReceiveMethod,
     StandingFact,
     SystemFact,
     from_micros,
@@ -475,3 +477,39 @@ def _select_changes(connection: sa.Connection, versions: set[int]) -> list[Recor
         )
         for row in rows
     ]
+
+
+def insert_connected_system(
+    engine: sa.Engine,
+    system_id: str,
+    codes: Iterable[str],
+    *,
+    name: str,
+    receives_by: ReceiveMethod,
+    by: str,
+    at: datetime,
+) -> None:
+    """Add a connected system and assign offices to it.
+
+    For offices that had no system before, the assignment has no start date.
+
+    Raises:
+        DirectoryRefusedError, OfficeUnknownError, AxisError: the directory rejects the change.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    update_directory(
+        engine,
+        lambda directory: plan_system_registration(
+            directory, system_id, name=name, receives_by=receives_by, connected=True
+        ),
+        kind="system",
+        by=by,
+        at=at,
+    )
+    update_directory(
+        engine,
+        lambda directory: plan_office_assignment(directory, system_id, codes, start=None, now=at),
+        kind="system",
+        by=by,
+        at=at,
+    )

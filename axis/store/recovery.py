@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from datetime import datetime
 from enum import StrEnum
-from functools import cache
 from typing import Any, NamedTuple
 from uuid import UUID
 
@@ -26,20 +25,7 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.ledger import LEDGER_CHECKPOINT
 from axis.store.tables.peers import PEER_SEND
-from axis.store.tables.recovery import LEDGER_CONTRADICTION, LEDGER_HOLDER, RECOVERY_ITEM
-
-
-class Contradiction(NamedTuple):
-    """Evidence that the database lacks signed entries, or cannot be shown to have them all."""
-
-    log: int
-    size: int
-    source: str
-    root: bytes | None
-    note: str | None
-    found_at: datetime
-    common_log: int
-    common_size: int
+from axis.store.tables.recovery import LEDGER_HOLDER, RECOVERY_ITEM
 
 
 class ItemKind(StrEnum):
@@ -62,25 +48,6 @@ class RecoveryItem(NamedTuple):
     closed_at: datetime | None = None
     closed_by: str | None = None
     why: str | None = None
-
-
-def insert_contradiction(connection: sa.Connection, found: Contradiction) -> None:
-    """Store a contradiction, unless it is known."""
-    insert = build_upsert(connection, LEDGER_CONTRADICTION).on_conflict_do_nothing()
-    connection.execute(insert, found._asdict())
-
-
-def select_contradictions(connection: sa.Connection, first_log: int = 0) -> list[Contradiction]:
-    """Return the contradictions from a log on, the one with the newest checkpoint first."""
-    rows = connection.execute(_build_contradictions_query(), {"first": first_log})
-    return [Contradiction(*row) for row in rows]
-
-
-@cache  # the notary runs it in every round
-def _build_contradictions_query() -> sa.Select[Any]:
-    c = LEDGER_CONTRADICTION.c
-    query = sa.select(LEDGER_CONTRADICTION).where(c.log >= sa.bindparam("first"))
-    return query.order_by(c.log.desc(), c.size.desc(), c.note.is_(None))
 
 
 def find_held_checkpoint(connection: sa.Connection, system_id: str) -> tuple[int, int]:

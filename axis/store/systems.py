@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, fields
 from datetime import UTC, datetime
 from typing import Final
@@ -14,11 +14,9 @@ from axis.delivery.reach import LastSystemActivity
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
 from axis.directory.records import build_system_from_fact
-from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import (
     QUEUED_RECEIVE_METHODS,
     OfficeState,
-    ReceiveMethod,
     System,
     SystemFact,
     SystemState,
@@ -26,7 +24,6 @@ from axis.directory.values import (
 from axis.store.bulk import build_upsert
 from axis.store.deliveries import row_to_delivery
 from axis.store.directory import build_valid_at_filter, select_facts
-from axis.store.directory_changes import update_directory
 from axis.store.scheduler import build_elapsed_filter
 from axis.store.tables.access import SYSTEM_CALL
 from axis.store.tables.delivery import DELIVERY
@@ -41,42 +38,6 @@ from axis.store.tables.directory import (
 
 #: The timestamps of a system's last request which prove that it receives data from the axis.
 _ACTIVITY_COLUMNS: Final = ("fetched_at", "confirmed_at", "answered_at")
-
-
-def insert_connected_system(
-    engine: sa.Engine,
-    system_id: str,
-    codes: Iterable[str],
-    *,
-    name: str,
-    receives_by: ReceiveMethod,
-    by: str,
-    at: datetime,
-) -> None:
-    """Add a connected system and assign offices to it.
-
-    For offices that had no system before, the assignment has no start date.
-
-    Raises:
-        DirectoryRefusedError, OfficeUnknownError, AxisError: the directory rejects the change.
-        DatabaseUnavailableError: the database cannot be reached.
-    """
-    update_directory(
-        engine,
-        lambda directory: plan_system_registration(
-            directory, system_id, name=name, receives_by=receives_by, connected=True
-        ),
-        kind="system",
-        by=by,
-        at=at,
-    )
-    update_directory(
-        engine,
-        lambda directory: plan_office_assignment(directory, system_id, codes, start=None, now=at),
-        kind="system",
-        by=by,
-        at=at,
-    )
 
 
 def has_system(connection: sa.Connection, system_id: str) -> bool:

@@ -26,9 +26,9 @@ from axis.trust.registry import (
     CertificateRegistry,
     RegisteredCertificate,
     SignaturePolicy,
-    SystemSignaturePolicy,
 )
 from axis.trust.values import SignatureWeakness
+from axis.trust.weaknesses import SystemSignaturePolicy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -211,12 +211,6 @@ def insert_certificate_binding(
     return True
 
 
-def select_weak_system_ids(connection: sa.Connection, now: datetime) -> set[str]:
-    """Return the systems that may now send weakly signed packages."""
-    current = (each for each in select_signature_policies(connection) if each.until > now)
-    return {each.system_id for each in current if each.policy != SignaturePolicy.STRICT}
-
-
 def find_first_holder(connection: sa.Connection, sha256: bytes, now: datetime) -> str | None:
     """Return the office that registered a certificate first, among those that still use it."""
     c = CERTIFICATE_BINDING.c
@@ -250,39 +244,6 @@ def mark_certificate_revoked(
         .values(revoked_at=at, revocation_reason=reason)
     )
     return result.rowcount > 0
-
-
-def save_signature_policy(
-    connection: sa.Connection,
-    system_id: str,
-    policy: SignaturePolicy,
-    *,
-    until: datetime,
-    reason: str,
-    at: datetime,
-) -> None:
-    """Allow a system to send weakly signed packages until the given time."""
-    increment_registry_version(connection)
-    connection.execute(sa.delete(SIGNATURE_POLICY).where(SIGNATURE_POLICY.c.system_id == system_id))
-    connection.execute(
-        sa.insert(SIGNATURE_POLICY).values(
-            system_id=system_id, policy=policy.value, until=until, reason=reason, set_at=at
-        )
-    )
-
-
-def select_signature_policies(connection: sa.Connection) -> list[SystemSignaturePolicy]:
-    """Return the signature policies of all systems, including expired policies."""
-    rows = connection.execute(sa.select(SIGNATURE_POLICY).order_by(SIGNATURE_POLICY.c.system_id))
-    return [
-        SystemSignaturePolicy(
-            system_id=row.system_id,
-            policy=SignaturePolicy(row.policy),
-            until=row.until,
-            reason=row.reason,
-        )
-        for row in rows
-    ]
 
 
 def count_weak_signatures(

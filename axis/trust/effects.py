@@ -42,8 +42,8 @@ from axis.directory.values import (
     to_micros,
 )
 from axis.errors import AxisError
-from axis.trust.registry import SignaturePolicy
 from axis.trust.roles import REQUIRED_ROLES, AdminRole
+from axis.trust.values import SignaturePolicy
 
 _CODE_IN_SUBJECT: Final = re.compile(r"(?<![\w.])(?:\d{3}\.\d\d\.\d\d\.)?[A-Z]\d\d(?:\.\w+)*(?!\w)")
 _COMMAND_BY_FACT: Final = {

@@ -22,6 +22,7 @@ from axis.trust.material import TrustMaterial
 from axis.trust.path import PathValidator, ValidCertificatePath, get_path_validator
 from axis.trust.values import SignaturePolicy as SignaturePolicy  # noqa: PLC0414  re-exported
 from axis.trust.values import SignatureWeakness, VerifiedSignature
+from axis.trust.weaknesses import SystemSignaturePolicy
 
 #: The weaknesses that each policy accepts.
 _ACCEPTED_WEAKNESSES: Final[Mapping[SignaturePolicy, frozenset[SignatureWeakness | None]]] = {
@@ -84,16 +85,6 @@ class RegisteredCertificate:
             return CertificateState.NOT_YET_VALID
         ended = at >= self.not_after + timedelta(seconds=1)
         return CertificateState.EXPIRED if ended else CertificateState.ACTIVE
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SystemSignaturePolicy:
-    """A temporary permission for a system to send weakly signed packages."""
-
-    system_id: str
-    policy: SignaturePolicy
-    until: datetime  #: exclusive; from then on the policy is strict again
-    reason: str
 
 
 class CertificateRegistry:

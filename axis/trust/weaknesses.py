@@ -1,12 +1,15 @@
-"""Name the weaknesses of a package's signature, in the same words for every reader."""
+"""Name the weaknesses of a package's signature for every reader, and permit them for a system."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
 from axis.bilingual import BilingualText
 from axis.errors import Lang
+from axis.trust.values import SignaturePolicy
 
 #: The mark beside the sender, by the value of :class:`axis.trust.values.SignatureWeakness`.
 WEAKNESS_LABELS: Final[Mapping[str, BilingualText]] = {
@@ -49,3 +52,13 @@ def describe_package_weakness(weak: str | None, lang: Lang) -> str:
     """Return the mark for a place where it could be taken to describe an attachment."""
     noun = "Gói tin" if lang == "vi" else "Package"
     return f"{noun}: {describe_weakness(weak, lang)}" if weak else ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SystemSignaturePolicy:
+    """A temporary permission for a system to send weakly signed packages."""
+
+    system_id: str
+    policy: SignaturePolicy
+    until: datetime  #: exclusive; from then on the policy is strict again
+    reason: str

@@ -20,17 +20,12 @@ from axis.delivery.document import Document, RecipientAddress
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import PackageResubmissions, process_event
 from axis.delivery.ids import derive_delivery_id, derive_package_id
-from axis.delivery.operator_actions import (
-    ActionContext,
-    ActionRequest,
-    OperatorAction,
-    redirect_delivery,
-)
+from axis.delivery.operator_actions import ActionContext, ActionRequest, redirect_delivery
 from axis.delivery.planner import plan_deliveries
 from axis.delivery.rerouting import find_current_route, reroute_delivery
 from axis.delivery.resubmission import Resubmission
 from axis.delivery.routing import NO_ROUTING_FACTS
-from axis.delivery.states import OPEN_STATES, DeliveryEvent
+from axis.delivery.states import OPEN_STATES, DeliveryEvent, OperatorAction
 from axis.delivery.status_rules import ChangeRequestRecord
 from axis.delivery.statuses import (
     StatusMatch,

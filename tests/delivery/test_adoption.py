@@ -8,7 +8,7 @@ import pytest
 
 from axis.delivery.adoption import adopt_change
 from axis.delivery.document import RecipientAddress, build_document, is_change
-from axis.delivery.originals import place_document
+from axis.delivery.placement import place_document
 from tests.delivery.builders import document, recall, replacement, update
 
 

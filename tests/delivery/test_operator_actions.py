@@ -9,13 +9,9 @@ import pytest
 from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.document import RecipientAddress
 from axis.delivery.ids import derive_delivery_id
-from axis.delivery.operator_actions import (
-    ActionContext,
-    ActionRequest,
-    OperatorAction,
-    apply_action,
-)
+from axis.delivery.operator_actions import ActionContext, ActionRequest, apply_action
 from axis.delivery.routing import RoutingFacts
+from axis.delivery.states import OperatorAction
 from tests.delivery.builders import (
     NOW,
     SEALER,

@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 import click
+import pytest
 
 from cli import COMMANDS, SUMMARIES, axis
 from tests.support.paths import CHECKOUT
@@ -69,22 +70,43 @@ def test_the_help_of_axis_imports_no_heavy_library():
     assert loaded & (HEAVY | {"sqlalchemy", "asyncio", "msgspec"}) == set()
 
 
-def test_everyday_commands_import_no_library_that_they_do_not_use(sqlite_engine, tmp_path):
+#: Libraries, and parts of the axis that change or send something, which a query never needs.
+UNUSED_BY_QUERIES = HEAVY | {
+    *("arro3", "fpdf", "httpcore", "httpx", "jinja2", "prometheus_client", "xlsxwriter"),
+    *("holidays.countries", "sqlalchemy.dialects.postgresql"),
+    *("axis.delivery.admission", "axis.formats.mistakes", "axis.formats.reading"),
+    "axis.store.bodies",
+}
+
+
+@pytest.mark.parametrize(
+    ("words", "needed"),
+    [
+        ("status", "axis.operations.checklist"),
+        ("status 1/VPCP", "axis.services.status.documents"),
+        ("trace 1/VPCP", "axis.services.search.lookup"),
+        ("search hop", "axis.services.status.rows"),
+        ("stuck --json", "axis.services.deliveries.stuck"),
+        ("office show G22", "axis.store.directory"),
+    ],
+)
+def test_a_query_imports_nothing_that_it_does_not_use(sqlite_engine, tmp_path, words, needed):
     """An index with ``postgresql_…`` options must be defined by ``add_index``."""
     settings = {"AXIS_HOME": str(tmp_path), "AXIS_DATABASE_URL": str(sqlite_engine.url)}
     loaded = _loaded_by(f"""
 import contextlib, datetime, os, cli
 os.environ.update({settings!r})
-for words in ("trace 1/VPCP", "status 1/VPCP", "stuck --json", "office show G22"):
-    with contextlib.suppress(cli.AxisError):
-        cli.axis.main(words.split(), standalone_mode=False)
-# A trace of an unconfirmed document also needs these modules and the holidays.
+with contextlib.suppress(cli.AxisError):
+    cli.axis.main({words.split()}, standalone_mode=False)
+# A trace of an unconfirmed document also needs these modules, its type's rules and the holidays.
 from axis.services.search.trace import summary, timeline, unconfirmed
+from axis.envelope.types.registry import load_built_in_rules
 from axis.delivery.workdays import WorkdayCalendar
+load_built_in_rules()
 WorkdayCalendar().is_working_day(datetime.date(2026, 1, 1))
 """)
-    assert {"axis.services.installation.key_files", "axis.services.deliveries.stuck"} <= loaded
-    assert loaded & (HEAVY | {"sqlalchemy.dialects.postgresql", "holidays.countries"}) == set()
+    assert needed in loaded
+    assert loaded & UNUSED_BY_QUERIES == set()
 
 
 def test_the_list_of_commands_is_in_the_help():

@@ -12,8 +12,8 @@ from axis.store.bulk import insert_rows
 from axis.store.engine import transaction
 from axis.store.records import upsert_record
 from axis.store.review import review_change
+from axis.store.signature_policies import save_signature_policy
 from axis.store.tables.base import METADATA
-from axis.store.trust import save_signature_policy
 from axis.trust.registry import SignaturePolicy
 from tests.support.installation_template import read_rows
 

@@ -24,8 +24,9 @@ from pathlib import Path
 import time_machine
 from msgspec import structs
 
-from axis.delivery.operator_actions import OperatorAction
-from axis.services.accounts.access_log import DocumentAccess, record_access
+from axis.delivery.states import OperatorAction
+from axis.delivery.visibility import DocumentAccess
+from axis.services.accounts.access_log import record_access
 from axis.services.accounts.access_log_days import record_daily_digests
 from axis.services.accounts.admin_actions import AdminCommand, begin_admin_action
 from axis.services.ledger.rotation import find_retiring_key, rotate_ledger_key

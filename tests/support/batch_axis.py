@@ -16,7 +16,8 @@ from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
 from axis.delivery.ids import derive_package_id
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import OperatorAction
 from axis.delivery.status_rules import ChangeRequestRecord
 from axis.delivery.values import Delivery, ListedDelivery, Package
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice

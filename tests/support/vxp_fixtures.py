@@ -8,9 +8,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from axis.directory.values import ReceiveMethod
+from axis.store.directory_changes import insert_connected_system
 from axis.store.engine import transaction
-from axis.store.systems import insert_connected_system
-from axis.store.trust import save_signature_policy
+from axis.store.signature_policies import save_signature_policy
 from axis.trust.registry import SignaturePolicy
 from tests.support import running_axis
 from tests.support.gateway import Gateway, gateway_of

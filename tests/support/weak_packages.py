@@ -13,7 +13,7 @@ from axis.services.packages.sending import send_packages
 from axis.services.peers.links import PeerRecord, add_peer
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.trust import save_signature_policy
+from axis.store.signature_policies import save_signature_policy
 from axis.trust.values import SignaturePolicy
 from tests.support.documents import G22
 from tests.support.installation import Installation

@@ -19,9 +19,10 @@ from axis.errors import AxisError
 from axis.trust.inspection.inspect import PackageInspection, inspect_package
 from axis.trust.legacy import verify_legacy_signature
 from axis.trust.pki import issue_certificate
-from axis.trust.registry import CertificateRegistry, SignaturePolicy, SystemSignaturePolicy
+from axis.trust.registry import CertificateRegistry, SignaturePolicy
 from axis.trust.sign import sign_package
 from axis.trust.values import SignatureWeakness
+from axis.trust.weaknesses import SystemSignaturePolicy
 from tests.support.signing import DS, NOW, Office, Q, package, tree
 from tests.trust.wrapping import SHAPES, Wrap, a_signed_info_in_an_object
 

@@ -16,14 +16,10 @@ from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
 from axis.trust.inspection.inspect import inspect_package
 from axis.trust.material import TrustMaterial
-from axis.trust.registry import (
-    CertificateBinding,
-    CertificateRegistry,
-    RegisteredCertificate,
-    SystemSignaturePolicy,
-)
+from axis.trust.registry import CertificateBinding, CertificateRegistry, RegisteredCertificate
 from axis.trust.sign import sign_package
 from axis.trust.values import SignaturePolicy, SignatureShape
+from axis.trust.weaknesses import SystemSignaturePolicy
 from tests.delivery.builders import build_directory
 from tests.support.signing import CONTENT, DS, NOW, Office, package
 

@@ -9,16 +9,15 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.store.engine import transaction
+from axis.store.signature_policies import save_signature_policy, select_signature_policies
 from axis.store.trust import (
     find_certificate_by_prefix,
     insert_certificate,
     insert_certificate_binding,
     load_certificate_registry,
     mark_certificate_revoked,
-    save_signature_policy,
     select_registered_certificates,
     select_registry_version,
-    select_signature_policies,
 )
 from axis.trust.material import TrustMaterial
 from axis.trust.pki import issue_certificate

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
     from axis.commands.support.session import CommandSession
     from axis.delivery.values import Package
+    from axis.delivery.visibility import DocumentAccess
     from axis.errors import Lang
-    from axis.services.accounts.access_log import DocumentAccess
     from axis.services.accounts.admin_actions import AdminCommand
     from axis.trust.roles import AdminRole
 
@@ -157,7 +157,7 @@ def log_shown_documents(
 
 def _build_access(context: click.Context, command_path: str, why: str | None) -> DocumentAccess:
     from axis.commands.support.output import iter_filter_parameters
-    from axis.services.accounts.access_log import DocumentAccess
+    from axis.delivery.visibility import DocumentAccess
     from axis.services.accounts.os_account import get_os_account
 
     given = context.params

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, cast
 if TYPE_CHECKING:
     from sqlalchemy import Engine
 
+    from axis.delivery.visibility import DocumentAccess
     from axis.errors import Lang
     from axis.ledger.entry import EntrySealer
     from axis.sections import ProxySettings
-    from axis.services.accounts.access_log import DocumentAccess
     from axis.services.search.selection import SelectionResolver
     from axis.settings import Settings
     from axis.workers.serve.processes import AdapterProcesses

@@ -15,11 +15,13 @@ from enum import StrEnum
 from functools import cache, cached_property
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 from axis.envelope.basics import PORTAL_CALL_TYPE
 from axis.envelope.errors import EnvelopeError, TypeUnknownError
 from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
 from axis.envelope.types.roles import MessageTypeRoles, collect_type_roles
-from axis.envelope.types.rules import RULES_FILENAME, MessageTypeRules, parse_type_rules
+from axis.envelope.types.rules import RULES_FILENAME, MessageTypeRules
 from axis.envelope.values import (
     DOCUMENT_MESSAGE_TYPE,
     EDXML_VERSION,
@@ -27,6 +29,7 @@ from axis.envelope.values import (
     CustomMessage,
     Envelope,
 )
+from axis.structs import prepare_struct_type
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -276,17 +279,12 @@ class TypeRegistry:
         return self.rules(*type_id.split("/")).receive.declared
 
 
+@cache
 def load_built_in_rules() -> Mapping[str, MessageTypeRules]:
-    """Return the rules of the built-in edXML message types."""
-    if not _BUILT_IN_RULES:
-        for name in BUILT_IN_TYPES:
-            _BUILT_IN_RULES[name] = parse_type_rules(
-                get_bundled_type_folder(name, EDXML_VERSION).joinpath(RULES_FILENAME).read_bytes()
-            )
-    return _BUILT_IN_RULES
-
-
-_BUILT_IN_RULES: dict[str, MessageTypeRules] = {}
+    """Return the rules of the built-in edXML message types, whose files need no repairs."""
+    kind = prepare_struct_type(MessageTypeRules)
+    files = {n: get_bundled_type_folder(n, EDXML_VERSION) / RULES_FILENAME for n in BUILT_IN_TYPES}
+    return {name: msgspec.toml.decode(file.read_bytes(), type=kind) for name, file in files.items()}
 
 
 def _get_version_sort_key(key: tuple[str, str]) -> tuple[str, tuple[int, ...]]:

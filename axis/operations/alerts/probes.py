@@ -31,7 +31,8 @@ from axis.proxy import DIRECT, choose_proxy
 from axis.services.installation.alarms import replace_alarms
 from axis.services.installation.http import RequestFailedError, send_request
 from axis.services.peers.links import list_peers
-from axis.services.systems.webhooks.transport import build_address_check, validate_webhook_url
+from axis.services.systems.webhooks.addresses import validate_webhook_url
+from axis.services.systems.webhooks.transport import build_address_check
 from axis.settings import Settings
 from axis.trust.tls import create_client_context
 

@@ -35,9 +35,10 @@ from axis.proxy import ISOLATION, ISOLATION_REASON
 from axis.sections import AlertSettings
 from axis.services.installation.http import RequestFailedError
 from axis.services.installation.key_files import read_key_file
+from axis.services.systems.webhooks.addresses import validate_webhook_url
 from axis.services.systems.webhooks.keys import read_webhook_key
 from axis.services.systems.webhooks.notice import sign_webhook_request
-from axis.services.systems.webhooks.transport import push_alert, validate_webhook_url
+from axis.services.systems.webhooks.transport import push_alert
 from axis.settings import Settings
 from axis.store.alarms import AlertMessage
 from axis.trust.tls import create_client_context, get_system_context

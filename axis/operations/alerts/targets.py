@@ -11,7 +11,7 @@ from typing import Final
 from axis.addresses import get_server_name, redact_address
 from axis.errors import AxisError
 from axis.sections import AlertSettings
-from axis.services.systems.webhooks.transport import validate_webhook_url
+from axis.services.systems.webhooks.addresses import validate_webhook_url
 
 MAIL_CHANNEL: Final = "mail"
 WEBHOOK_CHANNEL: Final = "webhook"

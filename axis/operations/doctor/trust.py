@@ -38,8 +38,9 @@ from axis.store.ledger import find_latest_log
 from axis.store.lock import is_role_lock_held
 from axis.store.peers import select_peers
 from axis.store.revocation import list_valid_ocsp_digests
+from axis.store.signature_policies import select_signature_policies
 from axis.store.systems import list_system_states
-from axis.store.trust import select_registered_certificates, select_signature_policies
+from axis.store.trust import select_registered_certificates
 from axis.trust.certificates import (
     format_issuer,
     format_subject,

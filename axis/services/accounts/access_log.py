@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 from uuid import UUID, uuid4
@@ -17,6 +16,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from axis.delivery.values import Package
+from axis.delivery.visibility import DocumentAccess
 from axis.errors import AxisError
 from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words
 from axis.ledger.entry import EntrySealer
@@ -36,24 +36,6 @@ from axis.store.engine import open_read_connection, transaction
 from axis.trust.roles import AdminRole
 
 _WORD_DIGEST_BYTES: Final = 8
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class DocumentAccess:
-    """A document view or search that is to be recorded in the access log."""
-
-    who: str
-    action: str  #: a command such as ``trace``, or a page of the console such as ``/search``
-    packages: Collection[Package] = ()
-    delivery_ids: Collection[UUID] = ()  #: their packages are recorded
-    document: str | None = None  #: a name as typed; its whole history is shown, see :func:`gather`
-    names: Sequence[str] = ()  #: of the documents to which a list is limited
-    entry: int | UUID | None = None  #: a ledger entry; its package is recorded
-    log: int | None = None  #: the log that contains ``entry``; default: the newest
-    criteria: Sequence[str] = ()  #: names of the search criteria
-    #: a document number, or search words, of which only keyed digests are recorded
-    text: str = ""
-    why: str | None = None
 
 
 def authorize_and_log_access(

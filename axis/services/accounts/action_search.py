@@ -13,8 +13,8 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.operator_actions import OperatorAction
 from axis.delivery.selection import Selection
+from axis.delivery.states import OperatorAction
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.services.accounts.access_log import build_related_filter
 from axis.services.accounts.admin_actions import list_admin_actions

@@ -36,7 +36,7 @@ from axis.store.dossiers import select_dossier_grants
 from axis.store.engine import transaction
 from axis.store.peers import select_vxp_link_ids
 from axis.store.review import ACTIVE_GUARD
-from axis.store.trust import select_weak_system_ids
+from axis.store.signature_policies import select_weak_system_ids
 from axis.trust.effect_texts import describe_effect
 from axis.trust.effects import ChangeEffect, RightChange
 from axis.trust.roles import AdminRole, has_role, requires_approval, requires_second_approval

@@ -11,10 +11,10 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Package
+from axis.delivery.visibility import DocumentAccess
 from axis.formats.spelling import extract_search_words
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import (
-    DocumentAccess,
     build_document_filter,
     build_related_filter,
     has_searched,

@@ -16,12 +16,13 @@ from typing import Final, NamedTuple
 import msgspec
 import sqlalchemy as sa
 
+from axis.delivery.visibility import DocumentAccess
 from axis.directory.snapshot import Directory
 from axis.durable import replace_durably, write_durably
 from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.note import VerifierKey
-from axis.services.accounts.access_log import DocumentAccess, record_access
+from axis.services.accounts.access_log import record_access
 from axis.services.audit.access import (
     AuditorIdentity,
     authorize_auditor,

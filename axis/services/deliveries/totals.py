@@ -21,7 +21,7 @@ from axis.delivery.causes import (
     DeliveryCause,
     UnroutedCause,
 )
-from axis.delivery.operator_actions import OperatorAction
+from axis.delivery.states import OperatorAction
 from axis.directory.selection import expand_with_subordinates
 from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact

@@ -13,7 +13,7 @@ from sqlalchemy.exc import IntegrityError
 from axis.delivery.adoption import adopt_change
 from axis.delivery.document import Document, build_document, is_change, is_real_document_number
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.originals import place_document
+from axis.delivery.placement import place_document
 from axis.delivery.values import Delivery, Package
 from axis.store import document_migration as store
 from axis.store.deliveries import list_package_deliveries

@@ -14,7 +14,7 @@ from axis.ledger.gap import GapStatement, read_gap
 from axis.ledger.logs import get_segment, parse_log_number
 from axis.ledger.merkle import build_inclusion_proof, hash_leaf, verify_inclusion
 from axis.ledger.tiles import TILE_WIDTH, LedgerTile, TileNodes, parse_bundle
-from axis.services.ledger.rollback import find_first_open_log, find_stop, list_open_contradictions
+from axis.services.ledger.stops import find_first_open_log, find_stop, list_open_contradictions
 from axis.services.ledger.tilesource import TileSource
 from axis.store.engine import open_read_connection
 from axis.store.ledger import list_logs

@@ -9,13 +9,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
-from axis.ledger.logs import get_segment, make_log_number, parse_log_number
+from axis.ledger.logs import parse_log_number
 from axis.ledger.merkle import compute_root_hash
 from axis.ledger.note import ED25519, VerifierKey, parse_exact_note
 from axis.ledger.tiles import TileNodes
@@ -24,18 +24,22 @@ from axis.services.ledger.signing import (
     get_signer_state_folder,
     load_named_signer,
 )
+from axis.services.ledger.stops import (
+    build_rollback_error,
+    find_first_open_log,
+    find_stop,
+    list_open_contradictions,
+)
 from axis.settings import Settings
 from axis.store.checkpoints import (
     find_last_checkpoint,
     list_final_checkpoints,
     select_key_records,
 )
+from axis.store.contradictions import Contradiction, insert_contradiction
 from axis.store.engine import open_read_connection, transaction
-from axis.store.ledger import find_latest_log, find_log_size
-from axis.store.recovery import Contradiction, insert_contradiction, select_contradictions
+from axis.store.ledger import find_log_size
 
-#: The source of the contradiction that a restore assumes.
-RESTORE_SOURCE: Final = "axis restore"
 #: The source of a system's checkpoint is this prefix and its ID.
 SYSTEM_PREFIX: Final = "system "
 
@@ -58,35 +62,6 @@ def list_contradicting_checkpoints(found: Sequence[Contradiction]) -> list[Check
     return sorted(names, reverse=True)
 
 
-def find_own_evidence(found: Sequence[Contradiction]) -> Contradiction | None:
-    """Return a contradiction whose source is not a system or witness with a checkpoint."""
-    outside = {c.source for c in found if c.note and not Path(c.source).is_absolute()}
-    return next((c for c in found if c.source not in outside), None)
-
-
-def find_first_open_log(connection: sa.Connection) -> int:
-    """Return the lowest log number of the current segment. Gaps have closed all earlier logs."""
-    segment = get_segment(find_latest_log(connection) or 0)
-    return make_log_number(2000, segment) if segment else 0
-
-
-def list_open_contradictions(connection: sa.Connection) -> list[Contradiction]:
-    """Return the contradictions that no gap covers yet, the newest checkpoint first."""
-    return select_contradictions(connection, find_first_open_log(connection))
-
-
-def find_stop(connection: sa.Connection) -> AxisError | None:
-    """Return the error for a stored contradiction that stops the axis, or None."""
-    if not (stored := list_open_contradictions(connection)):
-        return None
-    own = find_own_evidence(stored)
-    if (found := own or stored[0]).source == RESTORE_SOURCE:
-        return AxisError("notary.restored", time=found.found_at.isoformat())
-    error = _build_error(connection, found.log, found.size, found.source)
-    facts: dict[str, Any] = {**error.facts, "where": found.source}
-    return error if own else AxisError(error.code, problem="notary.other-history", **facts)
-
-
 def find_rollback(
     engine: sa.Engine, settings: Settings, *, is_stored: bool = False
 ) -> AxisError | None:
@@ -107,7 +82,7 @@ def find_rollback(
         for log, path, note in sorted(files, reverse=True):
             signed = _parse_unverified(note) if log >= first else None
             if signed and is_contradicted(connection, settings, log, signed):
-                return _build_error(connection, log, signed.size, str(path))
+                return build_rollback_error(connection, log, signed.size, str(path))
     return None
 
 
@@ -224,14 +199,6 @@ def find_signed_position(connection: sa.Connection) -> tuple[int, int]:
 def _find_local_bound(connection: sa.Connection) -> tuple[int, int]:
     """Return the database's last checkpoint, unless an earlier stop has put that one in doubt."""
     return (0, 0) if list_open_contradictions(connection) else find_signed_position(connection)
-
-
-def _build_error(connection: sa.Connection, log: int, size: int, where: str) -> AxisError:
-    have = find_log_size(connection, log) or 0
-    if size > have:
-        where = where if log == find_latest_log(connection) else f"{where}, {log}"
-        return AxisError("notary.rolled-back", expected=size, got=have, where=where)
-    return AxisError("notary.rewritten", size=size, where=where)
 
 
 def _parse_unverified(note: str) -> Checkpoint | None:

@@ -22,7 +22,7 @@ from axis.ledger.tokenuri import is_token_uri
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
 from axis.services.ledger.entries import list_entries
-from axis.services.ledger.rollback import find_first_open_log, find_rollback, find_signed_position
+from axis.services.ledger.rollback import find_rollback, find_signed_position
 from axis.services.ledger.signing import (
     get_log_origin,
     get_signer_state_file,
@@ -32,6 +32,7 @@ from axis.services.ledger.signing import (
     load_named_signer,
     with_previous_key,
 )
+from axis.services.ledger.stops import find_first_open_log
 from axis.services.ledger.verification import verify_log
 from axis.settings import Settings
 from axis.store.checkpoints import (

@@ -9,7 +9,7 @@ from contextlib import suppress
 from datetime import datetime
 from functools import lru_cache
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
@@ -28,7 +28,9 @@ from axis.settings import Settings
 from axis.store.checkpoints import select_handover_lines, select_key_records
 from axis.store.engine import open_read_connection, select_current_revision
 from axis.store.ledger import find_latest_log, has_inbox_entries
-from axis.trust.token import TokenKey, open_token_key
+
+if TYPE_CHECKING:
+    from axis.trust.token import TokenKey
 
 #: Folder for the last checkpoints that were signed with a token, which has no folder of its own.
 _TOKEN_STATE_NAME: Final = "notary.token"  # noqa: S105  a file's name
@@ -195,6 +197,8 @@ def get_signer_state_file(settings: Settings, log: int) -> Path:
 
 @lru_cache(maxsize=2)
 def _open_cached_token(uri: str, state_folder: Path) -> TokenKey:
+    from axis.trust.token import open_token_key  # it loads the XML and X.509 libraries
+
     location = parse_token_uri(uri)
     return open_token_key(
         location.module,

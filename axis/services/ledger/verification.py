@@ -27,7 +27,7 @@ from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, check_ledger
 from axis.ledger.tiles import TILE_WIDTH, TileReader
 from axis.services.ledger.bodycheck import find_damaged_bodies
 from axis.services.ledger.log_tiles import LogTiles
-from axis.services.ledger.rollback import find_first_open_log
+from axis.services.ledger.stops import find_first_open_log
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
 from axis.store.bodies import open_configured_body_store

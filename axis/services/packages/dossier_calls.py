@@ -37,13 +37,13 @@ from axis.envelope.basics import PORTAL_CALL_TYPE
 from axis.envelope.values import CustomMessage
 from axis.errors import AxisError
 from axis.store import dossiers
-from axis.store.bodies import BodyStore
 from axis.store.engine import open_read_connection, transaction
 from axis.store.packages import lock_document_ids
 from axis.store.pending_packages import insert_pending_packages
 
 if TYPE_CHECKING:
     from axis.services.packages.validation import ValidatedPackage
+    from axis.store.bodies import BodyStore
 
 #: A call that the relay has refused is reported and validated again for this long.
 REFUSED_CALL_PERIOD: Final = timedelta(days=7)

@@ -18,7 +18,7 @@ from axis.directory.records import OfficeRecord, get_code_at, get_office_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeState, to_micros
 from axis.errors import AxisError
-from axis.services.peers.office_list import get_office_list_state
+from axis.services.peers.links import get_office_list_state
 from axis.store.directory import load_latest_directory
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import transaction

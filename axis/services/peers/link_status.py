@@ -19,20 +19,25 @@ from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.delivery.national.records import HeldItem, HeldState
 from axis.delivery.values import Package
 from axis.errors import AxisError, Fact
-from axis.services.peers.links import DUPLICATE_PERIOD, list_peers, list_vxp_links
-from axis.services.peers.office_list import OfficeListState, get_office_list_state
+from axis.services.peers.links import (
+    DUPLICATE_PERIOD,
+    OfficeListState,
+    get_office_list_state,
+    list_peers,
+    list_vxp_links,
+)
 from axis.store.delivery_search import DeliveryCount, DeliveryFilter, FailureScope, count_by_cause
 from axis.store.engine import transaction
 from axis.store.lock import is_role_lock_held
 from axis.store.peers import PeerBacklog, PeerRecord, count_peer_backlog
-from axis.store.trust import select_signature_policies
+from axis.store.signature_policies import select_signature_policies
 from axis.store.vxp_links import select_held_items
 from axis.store.vxp_summary import (
     count_unconfirmed_incoming,
     has_exchanged_documents,
     select_possible_duplicates,
 )
-from axis.trust.registry import SignaturePolicy
+from axis.trust.values import SignaturePolicy
 
 #: A problem is reported only after this time, because a shorter one may be transient.
 LINK_PATIENCE: Final = timedelta(minutes=5)

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final
 from urllib.parse import urlsplit
 
+import msgspec
 import sqlalchemy as sa
 
 from axis.addresses import has_credentials, redact_address, redact_passwords
@@ -37,11 +38,12 @@ from axis.store.peers import (
     select_peers,
 )
 from axis.store.review import review_change, review_sending
+from axis.store.signature_policies import save_signature_policy, select_weak_system_ids
 from axis.store.systems import save_last_requests
-from axis.store.trust import save_signature_policy, select_weak_system_ids
 from axis.store.vxp_links import count_possible_duplicates, select_held_items
+from axis.structs import prepare_struct_type
 from axis.trust.effects import RightChange, describe_signature_policy
-from axis.trust.registry import SignaturePolicy
+from axis.trust.values import SignaturePolicy
 
 __all__ = [
     "DatabaseUnavailableError",
@@ -227,3 +229,30 @@ def record_link_status(
                 save_last_requests(connection, {system_id: activity})
         else:
             save_peer_failure(connection, system_id, reason=redact_passwords(failure)[:500], at=at)
+
+
+class UnappliedDifferences(msgspec.Struct, frozen=True, kw_only=True):
+    """The outside offices that still differ from the list for one reason."""
+
+    reason: str  #: a :class:`DifferenceReason`
+    count: int
+    codes: tuple[str, ...]  #: the first of them
+
+
+class OfficeListState(msgspec.Struct, frozen=True, kw_only=True):
+    """The result of the last synchronisation."""
+
+    tried_at: datetime | None = None
+    failure: str | None = None  #: why that attempt changed nothing
+    failed_key: str = ""  #: identifies the address and credentials of a failed attempt
+    synced_at: datetime | None = None
+    offices: int = 0
+    added: int = 0
+    changed: int = 0
+    unknown: tuple[str, ...] = ()  #: the local offices that the list lacks
+    unapplied: tuple[UnappliedDifferences, ...] = ()
+
+
+def get_office_list_state(peer: PeerRecord) -> OfficeListState:
+    """Return the result of a link's last synchronisation."""
+    return msgspec.convert(peer.office_list or {}, prepare_struct_type(OfficeListState))

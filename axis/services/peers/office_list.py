@@ -25,6 +25,7 @@ from axis.directory.national_list import (
 )
 from axis.directory.values import to_micros
 from axis.errors import AxisError
+from axis.services.peers.links import OfficeListState, UnappliedDifferences, get_office_list_state
 from axis.store.directory import load_latest_directory
 from axis.store.directory_changes import update_directory
 from axis.store.directory_groups import load_office_groups
@@ -32,7 +33,6 @@ from axis.store.engine import transaction
 from axis.store.peers import PeerRecord, select_offices_freed_after, select_peers
 from axis.store.vxp_codes import save_listed_codes
 from axis.store.vxp_links import find_latest_refusal_time, save_office_list_state, select_held_items
-from axis.structs import prepare_struct_type
 from axis.trust.roles import requires_approval
 
 #: A list with a smaller share of the last list's offices is taken to be incomplete.
@@ -43,33 +43,6 @@ OFFICES_PER_CHANGE: Final = 2000
 MAX_REPORTED_CODES: Final = 100
 #: Refusals after which a newer office list may help.
 _DIRECTORY_CODES: Final = frozenset({"sender.unknown-office", "sender.not-of-system"})
-
-
-class UnappliedDifferences(msgspec.Struct, frozen=True, kw_only=True):
-    """The outside offices that still differ from the list for one reason."""
-
-    reason: str  #: a :class:`DifferenceReason`
-    count: int
-    codes: tuple[str, ...]  #: the first of them
-
-
-class OfficeListState(msgspec.Struct, frozen=True, kw_only=True):
-    """The result of the last synchronisation."""
-
-    tried_at: datetime | None = None
-    failure: str | None = None  #: why that attempt changed nothing
-    failed_key: str = ""  #: identifies the address and credentials of a failed attempt
-    synced_at: datetime | None = None
-    offices: int = 0
-    added: int = 0
-    changed: int = 0
-    unknown: tuple[str, ...] = ()  #: the local offices that the list lacks
-    unapplied: tuple[UnappliedDifferences, ...] = ()
-
-
-def get_office_list_state(peer: PeerRecord) -> OfficeListState:
-    """Return the result of a link's last synchronisation."""
-    return msgspec.convert(peer.office_list or {}, prepare_struct_type(OfficeListState))
 
 
 def load_link(engine: sa.Engine, system_id: str) -> PeerRecord:

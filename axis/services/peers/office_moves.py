@@ -20,13 +20,12 @@ from axis.directory.records import get_name_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import CodeScheme, Office, SystemState, to_micros
 from axis.errors import Lang
-from axis.services.peers.links import PeerRecord, require_vxp_link
-from axis.services.peers.office_list import get_office_list_state
+from axis.services.peers.links import PeerRecord, get_office_list_state, require_vxp_link
 from axis.store.directory import list_bound_certificates, load_latest_directory
 from axis.store.directory_changes import check_agent_systems, update_directory
 from axis.store.engine import transaction
 from axis.store.peers import count_move_traffic
-from axis.store.trust import select_signature_policies
+from axis.store.signature_policies import select_signature_policies
 from axis.store.vxp_links import select_held_items
 from axis.trust.registry import SignaturePolicy
 

@@ -19,7 +19,7 @@ from axis.errors import AxisError
 from axis.services.packages.sending import send_packages
 from axis.settings import Settings
 from axis.store.engine import transaction
-from axis.store.trust import select_signature_policies
+from axis.store.signature_policies import select_signature_policies
 from axis.trust.registry import SignaturePolicy
 
 TEST_WARNING: Final = "THỬ KẾT NỐI, KHÔNG PHẢI VĂN BẢN CHÍNH THỨC (connection test)"

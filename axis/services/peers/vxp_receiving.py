@@ -45,7 +45,7 @@ from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages, find_packages_by_reference
 from axis.store.recovery import find_lost_period
-from axis.store.trust import select_signature_policies
+from axis.store.signature_policies import select_signature_policies
 from axis.store.vxp_links import find_first_upload_time, list_similar_packages, select_send_records
 from axis.store.vxp_received import find_received_items, select_items_by_meaning
 from axis.trust.registry import SignaturePolicy

@@ -42,7 +42,7 @@ from axis.services.documents.events import (
     save_link_event,
 )
 from axis.services.ledger.gaps import REPAIR_PERIOD, find_end_of_doubt
-from axis.services.ledger.rollback import find_stop
+from axis.services.ledger.stops import find_stop
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,

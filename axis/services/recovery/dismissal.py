@@ -16,13 +16,11 @@ from axis.errors import AxisError
 from axis.ledger.gap import GapStatement
 from axis.ledger.logs import get_log_year
 from axis.services.ledger.rollback import (
-    RESTORE_SOURCE,
     SYSTEM_PREFIX,
-    find_own_evidence,
     find_signed_position,
     list_contradicting_checkpoints,
-    list_open_contradictions,
 )
+from axis.services.ledger.stops import RESTORE_SOURCE, find_own_evidence, list_open_contradictions
 from axis.services.recovery.items import make_item
 from axis.services.recovery.stop import (
     MAX_NAMED_CHECKPOINTS,
@@ -32,10 +30,11 @@ from axis.services.recovery.stop import (
 )
 from axis.settings import Settings
 from axis.store.checkpoints import find_last_checkpoint
+from axis.store.contradictions import Contradiction
 from axis.store.engine import open_read_connection, transaction
 from axis.store.ledger import claim_notary_role, list_logs
 from axis.store.records import select_record, upsert_record
-from axis.store.recovery import Contradiction, ItemKind, insert_items, select_losses
+from axis.store.recovery import ItemKind, insert_items, select_losses
 
 #: The record that maps each dismissed checkpoint to the log that begins with its dismissal.
 DISMISSED_RECORD: Final = "dismissed checkpoints"

@@ -18,16 +18,15 @@ from axis.ledger.logs import get_log_year, get_segment, make_log_number
 from axis.ledger.note import ED25519, VerifierKey
 from axis.services.ledger.cosigning import record_witness_objections
 from axis.services.ledger.rollback import (
-    RESTORE_SOURCE,
     find_rollback,
     find_signed_position,
     iter_checkpoint_files,
     list_contradicting_checkpoints,
-    list_open_contradictions,
     record_contradicting_files,
     record_objection,
 )
 from axis.services.ledger.signing import get_log_origin, load_named_signer
+from axis.services.ledger.stops import RESTORE_SOURCE, list_open_contradictions
 from axis.services.recovery.items import RECENT_PACKAGES, make_item, record_lost_content
 from axis.services.recovery.revocations import synchronize_record
 from axis.settings import Settings
@@ -38,6 +37,7 @@ from axis.store.checkpoints import (
     insert_key_record,
     select_key_records,
 )
+from axis.store.contradictions import Contradiction
 from axis.store.directory import load_latest_directory
 from axis.store.engine import open_read_connection, transaction
 from axis.store.grants import end_sessions_and_requests
@@ -49,7 +49,6 @@ from axis.store.ledger import (
 )
 from axis.store.peers import select_peers
 from axis.store.recovery import (
-    Contradiction,
     ItemKind,
     find_position_before,
     insert_items,

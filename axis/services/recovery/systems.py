@@ -17,21 +17,19 @@ from axis.services.ledger.rollback import (
     SYSTEM_PREFIX,
     CheckpointName,
     authenticate_checkpoint,
-    find_first_open_log,
-    find_stop,
     record_contradiction,
 )
+from axis.services.ledger.stops import find_first_open_log, find_stop
 from axis.services.recovery.dismissal import DISMISSED_RECORD
 from axis.services.recovery.items import find_missing_digests, make_item
 from axis.settings import Settings
+from axis.store.contradictions import Contradiction, insert_contradiction
 from axis.store.engine import open_read_connection, transaction
 from axis.store.ledger import find_latest_log
 from axis.store.records import select_record
 from axis.store.recovery import (
-    Contradiction,
     ItemKind,
     find_held_checkpoint,
-    insert_contradiction,
     insert_items,
     save_held_checkpoint,
     save_item,

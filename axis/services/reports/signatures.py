@@ -7,8 +7,9 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.store.engine import transaction
-from axis.store.trust import WeakSignatureCount, count_weak_signatures, select_signature_policies
-from axis.trust.registry import SystemSignaturePolicy
+from axis.store.signature_policies import select_signature_policies
+from axis.store.trust import WeakSignatureCount, count_weak_signatures
+from axis.trust.weaknesses import SystemSignaturePolicy
 
 
 def list_weak_signature_usage(

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 from uuid import UUID
 
 import sqlalchemy as sa
@@ -43,13 +43,15 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import Office, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.periods import format_minute, parse_time_span
-from axis.services.search.lookup import DocumentLookup
 from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
 from axis.settings import Settings
 from axis.store.access_log import select_account_names
 from axis.store.directory import load_directory, load_directory_part, select_system_names
 from axis.store.engine import open_read_connection, transaction
 from axis.store.selection import find_addressed_offices, has_system_deliveries
+
+if TYPE_CHECKING:
+    from axis.services.search.lookup import DocumentLookup
 
 #: Maximum number of values in one part, and of the offices or systems that a sentence names.
 MAX_VALUES: Final = 200
@@ -332,6 +334,8 @@ class SelectionResolver:
     @cached_property
     def lookup(self) -> DocumentLookup:
         """Finds the documents that the account may read by their names."""
+        from axis.services.search.lookup import DocumentLookup  # slow to import
+
         return DocumentLookup(self.engine, self.unrouted, self.scope, self.now, self.lang)
 
     @cached_property

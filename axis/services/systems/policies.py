@@ -16,13 +16,14 @@ from axis.delivery.admission.policy import (
 )
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
-from axis.store import trust
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.review import review_change
+from axis.store.signature_policies import save_signature_policy, select_signature_policies
 from axis.store.systems import has_system
 from axis.trust.effects import describe_signature_policy
-from axis.trust.registry import SignaturePolicy, SystemSignaturePolicy
+from axis.trust.registry import SignaturePolicy
+from axis.trust.weaknesses import SystemSignaturePolicy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,9 +85,7 @@ def set_signature_policy(
         if not has_system(connection, system_id):
             raise AxisError("system.unknown", system_id=system_id)
         review_change(connection, describe_signature_policy(system_id, policy))
-        trust.save_signature_policy(
-            connection, system_id, policy, until=until, reason=reason, at=now
-        )
+        save_signature_policy(connection, system_id, policy, until=until, reason=reason, at=now)
 
 
 def list_signature_policies(engine: sa.Engine) -> list[SystemSignaturePolicy]:
@@ -96,7 +95,7 @@ def list_signature_policies(engine: sa.Engine) -> list[SystemSignaturePolicy]:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        return trust.select_signature_policies(connection)
+        return select_signature_policies(connection)
 
 
 def _describe_office(directory: Directory, office_id: str, at: datetime) -> str:

@@ -13,13 +13,13 @@ from axis.ledger.checkpoint import Checkpoint, parse_checkpoint
 from axis.ledger.merkle import compute_root_hash
 from axis.ledger.note import parse_note
 from axis.ledger.tiles import TileNodes
-from axis.services.ledger.rollback import find_first_open_log
 from axis.services.ledger.signing import (
     get_log_origin,
     get_tile_folder,
     is_inherited_log,
     load_current_signer,
 )
+from axis.services.ledger.stops import find_first_open_log
 from axis.settings import Settings
 from axis.store.checkpoints import SignedCheckpoint, find_last_checkpoint, insert_checkpoint
 from axis.store.engine import transaction

@@ -16,7 +16,7 @@ from axis.ledger.entry import SealedLedgerEntry
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
 from axis.services.installation.system_clock import find_clock_ahead, load_trusted_time
 from axis.services.ledger.cosigning import record_witness_objections
-from axis.services.ledger.rollback import find_stop, record_contradicting_files, record_objection
+from axis.services.ledger.rollback import record_contradicting_files, record_objection
 from axis.services.ledger.signing import (
     get_log_origin,
     get_signer_state_file,
@@ -24,6 +24,7 @@ from axis.services.ledger.signing import (
     has_signing_key,
     load_current_signer,
 )
+from axis.services.ledger.stops import find_stop
 from axis.settings import Settings
 from axis.store.checkpoints import (
     KeyRecord,

@@ -11,8 +11,8 @@ from msgspec import structs
 from adapters.agent.register import DocumentRegister, RegisterEntry
 from adapters.agent.web.progress import get_incoming_state
 from adapters.client import Delivery, Submission
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import DeliveryEvent, OperatorAction
 from axis.delivery.transitions import apply_event
 from axis.envelope.values import BusinessInfo, BusinessType, DocumentEnvelope
 from axis.envelope.writer import encode_package

@@ -12,7 +12,8 @@ from msgspec import structs
 
 from adapters.agent.spool import SendJob
 from adapters.client.redirection import find_proven_redirection
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import OperatorAction
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
 from axis.directory.values import SuccessionKind, to_micros

@@ -17,7 +17,7 @@ from adapters.console.app import ConsoleApp
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
-from axis.delivery.operator_actions import OperatorAction
+from axis.delivery.states import OperatorAction
 from axis.delivery.values import Delivery
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import BusinessInfo, SignerInfo, StaffInfo

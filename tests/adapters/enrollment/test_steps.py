@@ -50,10 +50,9 @@ from axis.services.systems.enrollment.steps import (
 from axis.services.systems.registry import assign_offices
 from axis.settings import Settings
 from axis.store.access import find_token, mark_token_revoked, revoke_system_tokens, select_tokens
-from axis.store.directory_changes import update_directory
+from axis.store.directory_changes import insert_connected_system, update_directory
 from axis.store.engine import transaction
 from axis.store.enrollment import EnrollmentRecord
-from axis.store.systems import insert_connected_system
 from axis.trust.access.tokens import parse_token
 from axis.trust.certificates import Certificate, parse_der_certificate
 from axis.trust.pki import certify_public_key, init_authority, renew_certificate

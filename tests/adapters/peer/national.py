@@ -24,7 +24,7 @@ from axis.services.peers.vxp_held import list_held_items
 from axis.settings import PeerSettings
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.trust import save_signature_policy
+from axis.store.signature_policies import save_signature_policy
 from axis.trust.registry import SignaturePolicy
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41

@@ -6,8 +6,8 @@ from uuid import uuid4
 import pytest
 from msgspec import structs
 
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
-from axis.delivery.states import DeliveryState
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import DeliveryState, OperatorAction
 from axis.envelope.values import (
     BusinessInfo,
     BusinessType,

@@ -10,12 +10,12 @@ from adapters.peer.process import LinkDirection, PeerLinkManager
 from adapters.rest.schemas import to_api_recipient
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.envelope.values import BusinessType, ReceiverType, StatusCode
-from axis.services.ledger.rollback import RESTORE_SOURCE
+from axis.services.ledger.stops import RESTORE_SOURCE
 from axis.services.packages.results import find_verdict
 from axis.services.peers.links import list_peers
+from axis.store.contradictions import Contradiction, insert_contradiction
 from axis.store.engine import transaction
 from axis.store.migrate import downgrade_schema, upgrade_schema
-from axis.store.recovery import Contradiction, insert_contradiction
 from tests.adapters.peer.national import G17, LINK, province, with_other_settings
 from tests.adapters.peer.test_vxp_incoming import take
 from tests.adapters.peer.test_vxp_moves import update

@@ -17,10 +17,11 @@ from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ChangeKind, ChangeOutcome, ChangeRequestRecord
 from axis.delivery.values import Delivery, Package
+from axis.delivery.visibility import DocumentAccess
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
-from axis.services.accounts.access_log import DocumentAccess, list_document_accesses, record_access
+from axis.services.accounts.access_log import list_document_accesses, record_access
 from axis.services.accounts.access_log_days import (
     find_tampered_days,
     purge_access_log,

@@ -10,8 +10,8 @@ from uuid import UUID, uuid4
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
-from axis.delivery.states import DeliveryState
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import DeliveryState, OperatorAction
 from axis.delivery.values import Delivery
 from axis.ledger.opening import verify_entry_opening
 from axis.services.deliveries.actions import ActionResult, apply_operator_action

@@ -35,6 +35,7 @@ from axis.store import access, trust
 from axis.store.dossiers import select_dossier_grants
 from axis.store.engine import transaction
 from axis.store.grants import GRANT_KINDS
+from axis.store.signature_policies import select_weak_system_ids
 from axis.store.tables import METADATA
 from axis.store.webhooks import WebhookRecord, list_webhooks, save_webhook
 from axis.workers.serve.prepare import prepare_installation
@@ -153,7 +154,7 @@ class Axis(Site):
         until = (now() + timedelta(30)).date()
         self.call(weak := f"policy signing vpcp legacy-sha1 --until {until} --why old")
         strict = "policy signing vpcp strict"
-        return lambda: self.query(trust.select_weak_system_ids, now()), strict, weak
+        return lambda: self.query(select_weak_system_ids, now()), strict, weak
 
     def grant_dossiers(self):
         self.call(grant := f"system dossiers grant nghean {OFFICE}")

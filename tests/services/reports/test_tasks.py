@@ -13,8 +13,7 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.operator_actions import OperatorAction
-from axis.delivery.states import DeliveryState
+from axis.delivery.states import DeliveryState, OperatorAction
 from axis.delivery.tasks import OfficeTask
 from axis.delivery.workdays import WorkdayCalendar
 from axis.envelope.dates import format_edxml_date

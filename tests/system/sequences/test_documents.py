@@ -10,8 +10,7 @@ from msgspec import structs
 
 from adapters.tools import documents
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.operator_actions import OperatorAction
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.states import DeliveryEvent, OperatorAction
 from axis.delivery.transitions import apply_event
 from axis.envelope.values import (
     BusinessInfo,

@@ -8,11 +8,13 @@ import pytest
 from msgspec import structs
 
 from axis.delivery.errors import DeliveryUnknownError
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import OperatorAction
+from axis.delivery.visibility import DocumentAccess
 from axis.directory.values import ReceiveMethod
 from axis.envelope.values import BusinessType, EnvelopeOrganization
 from axis.errors import AxisError
-from axis.services.accounts.access_log import DocumentAccess, list_document_accesses, record_access
+from axis.services.accounts.access_log import list_document_accesses, record_access
 from axis.services.attachments.inspection.quarantine import block_file, list_file_recipients
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.mailbox import refuse_delivery

@@ -8,7 +8,7 @@ import pytest
 import sqlalchemy as sa
 from msgspec import structs
 
-from axis.delivery.operator_actions import OperatorAction
+from axis.delivery.states import OperatorAction
 from axis.directory.values import ReceiveMethod
 from axis.envelope.values import BusinessInfo, BusinessType, ReplacementInfo
 from axis.envelope.writer import encode_package

@@ -15,17 +15,14 @@ from http_message_signatures import HTTPMessageSignaturesException, InvalidSigna
 
 from adapters import processes as adapter_processes
 from axis.errors import AxisError
+from axis.services.systems.webhooks.addresses import validate_webhook_url
 from axis.services.systems.webhooks.keys import encode_public_key_pem, read_webhook_key
 from axis.services.systems.webhooks.notice import (
     WebhookNotification,
     compute_webhook_key_id,
     sign_notification,
 )
-from axis.services.systems.webhooks.transport import (
-    is_address_allowed,
-    parse_networks,
-    validate_webhook_url,
-)
+from axis.services.systems.webhooks.transport import is_address_allowed, parse_networks
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.webhooks import list_webhook_health

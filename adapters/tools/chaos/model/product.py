@@ -21,7 +21,8 @@ from axis.broker.topology import get_intake_queue, get_system_queue
 from axis.delivery.document_state import DocumentState
 from axis.delivery.ids import PACKAGE_ID_NAMESPACE
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import OperatorAction
 from axis.delivery.tasks import OfficeTask
 from axis.delivery.values import Delivery
 from axis.envelope.limits import PackageLimits

@@ -27,8 +27,7 @@ from adapters.tools.chaos.search.papers import (
 from adapters.tools.chaos.search.scene import LABELS, NAMES
 from adapters.tools.chaos.search.sender import SenderEvents
 from axis.delivery.document_state import derive_document_state
-from axis.delivery.operator_actions import OperatorAction
-from axis.delivery.states import FINAL_STATES, DeliveryEvent, DeliveryState
+from axis.delivery.states import FINAL_STATES, DeliveryEvent, DeliveryState, OperatorAction
 
 _EVENT_INTERVAL: Final = timedelta(minutes=5)  #: longer than every tolerance for clocks
 _SYSTEMS: Final = ("system-a", "system-new", "system-b", "system-c")

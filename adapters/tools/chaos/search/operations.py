@@ -14,8 +14,8 @@ from adapters.tools.chaos.search.papers import (
 )
 from adapters.tools.chaos.search.scene import NAMES, Scene
 from axis.delivery.causes import QUARANTINED_CAUSE, QUEUE_CAUSES
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
-from axis.delivery.states import FINAL_STATES
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import FINAL_STATES, OperatorAction
 from axis.directory import systems
 from axis.directory.change import DirectoryChange
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice

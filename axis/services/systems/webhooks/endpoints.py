@@ -12,7 +12,7 @@ from axis.addresses import has_credentials
 from axis.delivery.backoff import NotificationHealth
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
-from axis.services.systems.webhooks.transport import validate_webhook_url
+from axis.services.systems.webhooks.addresses import validate_webhook_url
 from axis.store import webhooks
 from axis.store.engine import transaction
 from axis.store.notifications import find_delivery_method

@@ -7,7 +7,8 @@ import pytest
 import sqlalchemy as sa
 
 from adapters.console.admin.index import ADMIN_FORMS
-from axis.delivery.operator_actions import ActionRequest, OperatorAction
+from axis.delivery.operator_actions import ActionRequest
+from axis.delivery.states import OperatorAction
 from axis.directory import succession
 from axis.directory.change import DirectoryChange
 from axis.directory.scope import build_province_scope

@@ -20,9 +20,9 @@ from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import NoteSigner, SignedNote, parse_note
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger import cosigning
-from axis.services.ledger.rollback import list_open_contradictions
 from axis.services.ledger.signing import get_signer_state_file, get_tile_folder, load_log_signer
 from axis.services.ledger.status import get_ledger_status
+from axis.services.ledger.stops import list_open_contradictions
 from axis.services.ledger.witness.records import list_contradictions, list_witnessed_logs
 from axis.services.ledger.witness.validation import encode_checkpoint_request
 from axis.services.ledger.witness_monitor import (

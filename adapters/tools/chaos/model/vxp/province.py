@@ -39,7 +39,7 @@ from axis.services.peers import vxp_held
 from axis.services.peers.links import PeerRecord, add_peer
 from axis.settings import Settings
 from axis.store.engine import transaction
-from axis.store.trust import save_signature_policy
+from axis.store.signature_policies import save_signature_policy
 from axis.trust.material import TrustFolder
 from axis.trust.registry import SignaturePolicy
 
