@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterable, Sequence
-from functools import partial
+from functools import lru_cache
 from typing import Final
 
 from axis.errors import AxisError
@@ -102,25 +102,32 @@ def build_inclusion_proof(nodes: NodeHashReader, index: int, size: int) -> list[
     Raises:
         AxisError: ``ledger.not-included``: the tree has no leaf ``index``.
     """
-    return collect_inclusion_path(partial(compute_subtree_hash, nodes), index, size)
+    return list(make_inclusion_prover(nodes, size)(index))
 
 
-def collect_inclusion_path(
-    hash_subtree: Callable[[int, int], bytes], index: int, size: int
-) -> list[bytes]:
-    """Return an inclusion proof from subtree hashes, which the proofs of nearby leaves share."""
-    if not 0 <= index < size:
-        raise AxisError("ledger.not-included", index=index, size=size)
-    path, start, stop = [], 0, size
-    while stop - start > 1:
-        middle = start + _find_split_point(stop - start)
-        if index < middle:
-            path.append(hash_subtree(middle, stop))
-            stop = middle
-        else:
-            path.append(hash_subtree(start, middle))
-            start = middle
-    return path[::-1]
+def make_inclusion_prover(nodes: NodeHashReader, size: int) -> Callable[[int], tuple[bytes, ...]]:
+    """Return :func:`build_inclusion_proof` for one tree, as a function of the leaf's index.
+
+    Nearby leaves share the upper part of their proofs, which the function computes only once.
+    """
+
+    @lru_cache(maxsize=256)
+    def climb(level: int, index: int) -> tuple[bytes, ...]:
+        if 1 << level >= size:
+            return ()
+        above, start = climb(level + 1, index >> 1), (index ^ 1) << level
+        if start >= size:  # the last node of a level may have no sibling
+            return above
+        if start + (1 << level) <= size:
+            return (nodes(level, index ^ 1), *above)
+        return (compute_subtree_hash(nodes, start, size), *above)
+
+    def prove(index: int) -> tuple[bytes, ...]:
+        if not 0 <= index < size:
+            raise AxisError("ledger.not-included", index=index, size=size)
+        return climb(0, index)
+
+    return prove
 
 
 def build_consistency_proof(nodes: NodeHashReader, old: int, new: int) -> list[bytes]:

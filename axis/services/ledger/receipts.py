@@ -7,7 +7,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import Final, NamedTuple
 from uuid import UUID
 
@@ -19,7 +19,7 @@ from axis.directory.codes import list_code_spellings
 from axis.errors import AxisError
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
-from axis.ledger.merkle import collect_inclusion_path, compute_subtree_hash
+from axis.ledger.merkle import make_inclusion_prover
 from axis.ledger.opening import verify_entry_opening
 from axis.ledger.proof import InclusionProof
 from axis.ledger.receipt import make_receipt
@@ -288,7 +288,7 @@ class ReceiptSource:
                 open_log_tiles(engine, settings, log).read, 0, kept=MAX_CACHED_TILES
             )
         )
-        self._subtrees = lru_cache(maxsize=4)(self._make_subtree_hasher)
+        self._provers = lru_cache(maxsize=4)(self._make_prover)
         self._prove = lru_cache(maxsize=256)(self._make_proof)  # recipients share an acceptance
 
     def iter_receipts(
@@ -311,27 +311,26 @@ class ReceiptSource:
             AxisError: ``ledger.tile-missing``: this machine does not have the log's tiles.
             AxisError: ``ledger.opening-mismatch``: the stored entry was modified.
         """
-        last: _StampedLookup | None = None
+        last: _CheckpointLookup | None = None
         began = loaded_at or time.monotonic()
         for entry in entries:
             signed = None
             if (log := entry.log) is not None and (index := entry.leaf_index) is not None:
-                if stamped and (last is None or not last.applies_to(log, index)):
-                    last = _StampedLookup(log, index, self._find_stamped_checkpoint(log, index))
-                signed = within or (last and last.signed)
-                signed = signed or self._find_checkpoint(log, index, loaded_at)
+                if last is None or not last.applies_to(log, index):
+                    signed = self._find_stamped_checkpoint(log, index) if stamped else None
+                    signed = within or signed or self._find_checkpoint(log, index, loaded_at)
+                    last = _CheckpointLookup(log, index, signed)
+                signed = last.signed
             if signed is None and self._woken_at <= began:
                 self._woken_at = time.monotonic()
                 wake_notary(self.engine)
             yield LedgerReceipt(entry=entry, proof=self._prove(entry, signed) if signed else None)
 
     def _make_proof(self, entry: StoredLedgerEntry, signed: SignedCheckpoint) -> InclusionProof:
-        path = collect_inclusion_path(self._subtrees(signed), entry.leaf_index or 0, signed.size)
-        return make_receipt(entry, path, signed.note)
+        return make_receipt(entry, self._provers(signed)(entry.leaf_index or 0), signed.note)
 
-    def _make_subtree_hasher(self, signed: SignedCheckpoint) -> Callable[[int, int], bytes]:
-        nodes = self._nodes(signed.log).with_size(signed.size)
-        return lru_cache(maxsize=256)(partial(compute_subtree_hash, nodes))
+    def _make_prover(self, signed: SignedCheckpoint) -> Callable[[int], Sequence[bytes]]:
+        return make_inclusion_prover(self._nodes(signed.log).with_size(signed.size), signed.size)
 
     def get_checkpoint_marker(self) -> object:
         """Return a value that changes whenever a new checkpoint is published.
@@ -396,8 +395,8 @@ class ReceiptSource:
             ]
 
 
-class _StampedLookup(NamedTuple):
-    """The earliest timestamped checkpoint that covers an entry, if there is one."""
+class _CheckpointLookup(NamedTuple):
+    """The checkpoint that was chosen for an entry, if one covers it."""
 
     log: int
     leaf_index: int
