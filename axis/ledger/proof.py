@@ -9,6 +9,7 @@ import base64
 import binascii
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Final
 
 from axis.errors import AxisError
@@ -79,11 +80,19 @@ def verify_proof(
         AxisError: ``ledger.not-included``: the proof does not lead from the entry to the root.
     """
     # 1. The log signed the checkpoint.
-    signed = verify_checkpoint(proof.checkpoint, log_key.for_note(proof.checkpoint), others)
+    signed = _verify_shared_checkpoint(proof.checkpoint, log_key, log_key.handovers, tuple(others))
     # 2. The entry is in the tree with its root.
     checkpoint = signed.checkpoint
     verify_inclusion(leaf, proof.index, checkpoint.size, proof.path, checkpoint.root)
     return signed
+
+
+@lru_cache(maxsize=8)
+def _verify_shared_checkpoint(
+    note: str, log_key: VerifierKey, _history: object, others: tuple[VerifierKey, ...]
+) -> VerifiedCheckpoint:
+    """Verify a checkpoint once for all its proofs. Keys that differ in their history are equal."""
+    return verify_checkpoint(note, log_key.for_note(note), others)
 
 
 def _decode_base64(text: str) -> bytes:
