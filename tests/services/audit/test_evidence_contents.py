@@ -10,7 +10,8 @@ import unicodedata
 from base64 import b64encode, encodebytes
 from collections import Counter
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -19,15 +20,18 @@ from msgspec import structs
 
 from axis.envelope.values import BusinessType
 from axis.errors import AxisError
+from axis.ledger import proof
+from axis.ledger.tiles import TileNodes
 from axis.services.attachments.inspection.quarantine import block_file
 from axis.services.audit.evidence import create, materials
-from axis.services.audit.evidence.container import PAGE_PATH, SIGNATURES_PATH
+from axis.services.audit.evidence.container import PAGE_PATH, SIGNATURES_PATH, create_container
 from axis.services.audit.evidence.contents import PackageContents
 from axis.services.audit.evidence.page import parse_statement, render_page
 from axis.services.audit.evidence.seal import append_ledger_signature
 from axis.services.audit.evidence.statement import EvidenceStatement, Omission
 from axis.services.audit.evidence.summary import summarize_evidence
 from axis.services.audit.evidence.verify import EvidenceVerification, verify_evidence
+from axis.services.ledger.receipts import ReceiptSource
 from axis.services.retention.classes import RetentionRule
 from axis.services.retention.purge import purge_expired_bodies
 from axis.store.engine import transaction
@@ -301,17 +305,19 @@ def test_no_change_to_the_summary_or_an_attachment_passes(world: World) -> None:
             assert find_error(world, sign(forged, exchanged)) == "evidence.content-mismatch"
 
 
+def count_calls(
+    monkeypatch: pytest.MonkeyPatch, work: Counter[str], owner: object, name: str
+) -> None:
+    function = getattr(owner, name)
+    monkeypatch.setattr(owner, name, lambda *args: work.update([name]) or function(*args))
+
+
 def test_more_recipients_cost_no_more_queries_or_signature_checks(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     work: Counter[str] = Counter()
-
-    def count(module: object, name: str) -> None:
-        function = getattr(module, name)
-        monkeypatch.setattr(module, name, lambda *args: work.update([name]) or function(*args))
-
-    count(create, "verify_checkpoint")
-    count(materials, "parse_der_certificate")
+    count_calls(monkeypatch, work, create, "verify_checkpoint")
+    count_calls(monkeypatch, work, materials, "parse_der_certificate")
     sa.event.listen(world.engine, "before_cursor_execute", lambda *_: work.update(["queries"]))
     monkeypatch.setattr("axis.services.ledger.receipts.CACHE_TTL_S", 3600)
     costs = []
@@ -324,3 +330,43 @@ def test_more_recipients_cost_no_more_queries_or_signature_checks(
         costs.append(dict(work))
         assert len(verify(world, container).packages) == len(offices) + 1
     assert costs[0] == costs[1]
+
+
+def test_receipts_share_their_tree_nodes_and_the_check_of_their_checkpoint(
+    world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    work: Counter[str] = Counter()
+    package_id = send_circular(world, range(20))
+    make_evidence(world, package_id)  # signs the ledger
+    count_calls(monkeypatch, work, TileNodes, "__call__")
+    count_calls(monkeypatch, work, ReceiptSource, "_find_checkpoint")
+    count_calls(monkeypatch, work, proof, "verify_checkpoint")
+    now = partial(datetime.now, UTC)
+    container = create.create_evidence_package(
+        world.engine, world.axis.settings, str(package_id), now=now
+    )
+    receipts = verify(world, container).receipts
+    assert len(receipts) > 60
+    assert work.pop("__call__") <= 2 * len(receipts)  # the number of nodes in the tree
+    assert work == {"_find_checkpoint": 1, "verify_checkpoint": 1}
+
+
+def test_a_container_seeks_no_more_often_for_more_small_files() -> None:
+    class Output(io.BytesIO):
+        seeks = 0
+
+        def seek(self, *position: int) -> int:
+            self.seeks += 1
+            return super().seek(*position)
+
+    seeks = []
+    for count in (1, 100):
+        files = {f"{number}.txt": b"%d" % number for number in range(count)}
+        files["large.txt"], page = b"a" * 5000, b64encode(random.randbytes(2_000_000))
+        with create_container(output := Output(), datetime.now(UTC)) as container:
+            for name, content in files.items():
+                container.add_stream(name, [content], len(content))
+            container.add(PAGE_PATH, page)
+        assert read_container(output.getvalue()) == files | {PAGE_PATH: page}
+        seeks.append(output.seeks)
+    assert seeks[0] == seeks[1]

@@ -11,7 +11,7 @@ import zlib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from datetime import datetime
-from typing import IO, Final
+from typing import IO, Final, cast
 from xml.sax.saxutils import quoteattr
 
 from axis.errors import AxisError
@@ -32,6 +32,8 @@ MAX_BYTES: Final = 8 << 30
 _MAX_COMPRESSED_BYTES: Final = 32 * 1024 * 1024
 #: Smaller files are stored too. They are mostly hashes, and a circular has tens of thousands.
 _MIN_COMPRESSED_BYTES: Final = 4096
+#: A larger page is mostly Base64 of compressed files, in which a search for repetitions finds none.
+_MAX_TEXT_PAGE_BYTES: Final = 2 * 1024 * 1024
 _ODF_NAMESPACE: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
 _DAMAGED_REASON: Final = "the file is not a ZIP archive, or is damaged or incomplete"
 _TOO_LARGE_REASON: Final = "the uncompressed content is too large"
@@ -97,27 +99,44 @@ class ContainerWriter:
     def __init__(self, archive: zipfile.ZipFile, at: datetime) -> None:
         """Start the container in an empty archive. ``at`` is the time of all its files."""
         self._archive = archive
-        self._at = at
+        self._time = at.timetuple()[:6]
         self.digests: dict[str, bytes] = {}  #: the SHA-256 of each file, in the order of writing
         self.add(MIMETYPE_PATH, MIMETYPE.encode())
 
     def add(self, name: str, content: bytes) -> None:
         """Add a file from memory."""
-        self.add_stream(name, [content], len(content))
+        archive, info, data = self._archive, self._describe(name, len(content)), content
+        if info.compress_type == zipfile.ZIP_DEFLATED:
+            is_base64 = name == PAGE_PATH and len(content) > _MAX_TEXT_PAGE_BYTES
+            strategy = zlib.Z_HUFFMAN_ONLY if is_base64 else zlib.Z_DEFAULT_STRATEGY
+            compressor = zlib.compressobj(wbits=-zlib.MAX_WBITS, strategy=strategy)
+            data = compressor.compress(content) + compressor.flush()
+        # zipfile would write each header twice, and flush and seek three times for each file.
+        info.CRC, info.compress_size = zlib.crc32(content), len(data)
+        info.header_offset = archive.start_dir
+        archive.start_dir += cast("IO[bytes]", archive.fp).write(info.FileHeader() + data)
+        archive.filelist.append(info)
+        self.digests[name] = hashlib.sha256(content).digest()
 
     def add_stream(self, name: str, chunks: Iterable[bytes], size_bytes: int) -> None:
         """Add a file of the given size in chunks."""
-        info = zipfile.ZipInfo(name, self._at.timetuple()[:6])
-        is_stored = not _MIN_COMPRESSED_BYTES <= size_bytes <= _MAX_COMPRESSED_BYTES
-        info.compress_type = zipfile.ZIP_STORED if is_stored else zipfile.ZIP_DEFLATED
-        info.file_size = size_bytes
-        info.external_attr = 0o644 << 16
+        if size_bytes < _MIN_COMPRESSED_BYTES:
+            self.add(name, b"".join(chunks))
+            return
         digest = hashlib.sha256()
-        with self._archive.open(info, "w") as file:
+        with self._archive.open(self._describe(name, size_bytes), "w") as file:
             for chunk in chunks:
                 digest.update(chunk)
                 file.write(chunk)
         self.digests[name] = digest.digest()
+
+    def _describe(self, name: str, size_bytes: int) -> zipfile.ZipInfo:
+        info = zipfile.ZipInfo(name, self._time)
+        is_stored = not _MIN_COMPRESSED_BYTES <= size_bytes <= _MAX_COMPRESSED_BYTES
+        info.compress_type = zipfile.ZIP_STORED if is_stored else zipfile.ZIP_DEFLATED
+        info.file_size = size_bytes
+        info.external_attr = 0o644 << 16
+        return info
 
 
 @contextmanager

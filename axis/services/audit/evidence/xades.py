@@ -32,6 +32,7 @@ _DSIG = ElementMaker(namespace=XMLDSIG_NAMESPACE, nsmap={"ds": XMLDSIG_NAMESPACE
 _XADES = ElementMaker(namespace=XADES_NAMESPACE, nsmap={"xades": XADES_NAMESPACE})
 _ASIC = ElementMaker(namespace=ASIC_NAMESPACE, nsmap={"asic": ASIC_NAMESPACE})
 _NAMESPACES: Final = {"ds": XMLDSIG_NAMESPACE, "xades": XADES_NAMESPACE}
+_GAP: Final = "{files}"  #: marks the two places that have an element for each file
 _INVALID_REASON: Final = (
     "the signature or its certificate is malformed, or a signed file was modified"
 )
@@ -52,22 +53,22 @@ def sign_digests(
         stamp: returns a time stamp token (DER) over bytes, or None if unavailable.
     """
     properties = _build_signed_properties(signer, at)
-    qualifying = _XADES.QualifyingProperties(properties, Target="#signature")
-    info = _DSIG.SignedInfo(
-        _DSIG.CanonicalizationMethod(Algorithm=EXCLUSIVE_C14N),
-        _DSIG.SignatureMethod(Algorithm=signer.algorithm),
-    )
-    signature = _DSIG.Signature(
-        info,
+    outline = _DSIG.Signature(
+        _DSIG.SignedInfo(
+            _DSIG.CanonicalizationMethod(Algorithm=EXCLUSIVE_C14N),
+            _DSIG.SignatureMethod(Algorithm=signer.algorithm),
+            _GAP,
+        ),
         _DSIG.SignatureValue(Id="value"),
         _DSIG.KeyInfo(
             _DSIG.X509Data(_DSIG.X509Certificate(b64encode(signer.certificate.der).decode()))
         ),
-        _DSIG.Object(qualifying),
+        _DSIG.Object(_XADES.QualifyingProperties(properties, Target="#signature")),
         Id="signature",
     )
-    root = _ASIC.XAdESSignatures(signature)
-    _add_file_references(info, properties[-1], digests)
+    root = _add_file_references(_ASIC.XAdESSignatures(outline), digests)
+    info, value, _, (qualifying,) = root[0]
+    properties = qualifying[0]
     # Canonicalise only after insertion into the final document, because namespaces depend on it.
     info.append(
         _DSIG.Reference(
@@ -78,7 +79,6 @@ def sign_digests(
             Type=SIGNED_PROPERTIES,
         )
     )
-    value = signature[1]
     value.text = b64encode(signer.sign_bytes(_canonicalize(info))).decode()
     token = stamp(_canonicalize(value))
     if token is not None:
@@ -171,17 +171,23 @@ def _get_text(parent: etree._Element, path: str) -> str:
     return element.text or ""
 
 
-def _add_file_references(
-    info: etree._Element, formats: etree._Element, digests: Mapping[str, bytes]
-) -> None:
-    """Add each file's digest and media type in place, because moving elements is slow in lxml."""
-    add, dsig, xades = etree.SubElement, f"{{{XMLDSIG_NAMESPACE}}}", f"{{{XADES_NAMESPACE}}}"
-    for index, (name, digest) in enumerate(digests.items()):
-        reference = add(info, f"{dsig}Reference", Id=f"r{index}", URI=quote(name))
-        add(reference, f"{dsig}DigestMethod", Algorithm=SHA256)
-        add(reference, f"{dsig}DigestValue").text = b64encode(digest).decode()
-        described = add(formats, f"{xades}DataObjectFormat", ObjectReference=f"#r{index}")
-        add(described, f"{xades}MimeType").text = get_media_type(name)
+def _add_file_references(outline: etree._Element, digests: Mapping[str, bytes]) -> etree._Element:
+    """Return a copy of a signature with each file's digest and media type in its gaps.
+
+    Parsing text is much faster than creating the elements. No value in it needs escaping.
+    """
+    start, middle, end = etree.tostring(outline, encoding="unicode").split(_GAP)
+    references = "".join(
+        f'<ds:Reference Id="r{index}" URI="{quote(name)}"><ds:DigestMethod Algorithm="{SHA256}"/>'
+        f"<ds:DigestValue>{b64encode(digest).decode()}</ds:DigestValue></ds:Reference>"
+        for index, (name, digest) in enumerate(digests.items())
+    )
+    formats = "".join(
+        f'<xades:DataObjectFormat ObjectReference="#r{index}">'
+        f"<xades:MimeType>{get_media_type(name)}</xades:MimeType></xades:DataObjectFormat>"
+        for index, name in enumerate(digests)
+    )
+    return _parse_signatures(f"{start}{references}{middle}{formats}{end}".encode())
 
 
 def _build_signed_properties(signer: Signer, at: datetime) -> etree._Element:
@@ -197,7 +203,7 @@ def _build_signed_properties(signer: Signer, at: datetime) -> etree._Element:
                 )
             ),
         ),
-        _XADES.SignedDataObjectProperties(),
+        _XADES.SignedDataObjectProperties(_GAP),
         Id="properties",
     )
     return properties
