@@ -282,9 +282,13 @@ class TypeRegistry:
 @cache
 def load_built_in_rules() -> Mapping[str, MessageTypeRules]:
     """Return the rules of the built-in edXML message types, whose files need no repairs."""
-    kind = prepare_struct_type(MessageTypeRules)
-    files = {n: get_bundled_type_folder(n, EDXML_VERSION) / RULES_FILENAME for n in BUILT_IN_TYPES}
-    return {name: msgspec.toml.decode(file.read_bytes(), type=kind) for name, file in files.items()}
+    return {
+        name: msgspec.toml.decode(
+            get_bundled_type_folder(name, EDXML_VERSION).joinpath(RULES_FILENAME).read_bytes(),
+            type=prepare_struct_type(MessageTypeRules),
+        )
+        for name in BUILT_IN_TYPES
+    }
 
 
 def _get_version_sort_key(key: tuple[str, str]) -> tuple[str, tuple[int, ...]]:
