@@ -77,6 +77,13 @@ def list_systems(
         return _load_system_statuses(connection, directory, now, system_ids, office_ids)
 
 
+def find_calling_system(engine: sa.Engine, system_ids: Sequence[str]) -> str | None:
+    """Return the first of some systems that has ever made a request. It is a released name."""
+    with transaction(engine) as connection:
+        calls = list_last_requests(connection)
+    return next((key for key in system_ids if key in calls), None)
+
+
 def list_failing_systems(engine: sa.Engine) -> Collection[str]:
     """Return the ids of the systems whose notifications fail."""
     with transaction(engine) as connection:
