@@ -280,7 +280,9 @@ async def _wait_for_receipts(
     call: RestRequest, verdict: VerdictWithDeliveries, *, is_new: bool, timeout_s: float
 ) -> Steps | None:
     """Return the receipts of an accepted package, or None if they cannot be read now."""
-    request = ReceiptsRequest(package_id=verdict.package.id, system_id=call.caller.system_id)
+    package, system_id = verdict.package, call.caller.system_id
+    is_own = package.system_id == system_id
+    request = ReceiptsRequest(package_id=package.id, system_id=system_id, is_own=is_own)
     try:
         load = partial(call.installation.get_sender_receipts, request)
         page = await call.installation.signatures.load_signed(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from axis.ledger.merkle import build_tree_levels, compute_root_hash, hash_leaf
-from axis.ledger.tiles import TILE_WIDTH, LedgerTile, TileNodes, encode_bundle
+from axis.ledger.merkle import MerkleFrontier, build_tree_levels, hash_leaf
+from axis.ledger.tiles import TILE_HEIGHT, TILE_WIDTH, LedgerTile, encode_bundle
 
 
 class IncrementalMerkleTree:
@@ -35,12 +35,17 @@ class IncrementalMerkleTree:
                 "the number of entries in the partial bundle does not match the tree size"
             )
         self._full: list[tuple[LedgerTile, bytes]] = []
+        self._frontier = MerkleFrontier()
+        for level in reversed(range(len(self._rows))):
+            for digest in self._rows[level]:
+                self._frontier.add(digest, TILE_HEIGHT * level)
 
     def append(self, entry: bytes) -> bytes:
         """Append an entry and return its leaf hash."""
         digest = hash_leaf(entry)
         self._entries.append(entry)
         self.size += 1
+        self._frontier.add(digest)
         self._add_hash(0, digest)
         if len(self._entries) == TILE_WIDTH:
             number = self.size // TILE_WIDTH - 1
@@ -63,8 +68,7 @@ class IncrementalMerkleTree:
     @property
     def root(self) -> bytes:
         """The Merkle root hash of all entries."""
-        nodes = TileNodes(lambda tile: b"".join(self._rows[tile.level or 0]), self.size)
-        return compute_root_hash(nodes, self.size)
+        return self._frontier.root
 
     def _add_hash(self, level: int, digest: bytes) -> None:
         if level == len(self._rows):

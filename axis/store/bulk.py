@@ -68,7 +68,7 @@ def run_frequent_statement(
     cursors: dict[str, Any] = connection.info.setdefault(_CURSORS_KEY, {})
     with _translate_driver_errors(connection, statement):
         cursor = cursors.pop(statement, None) or _create_cursor(connection)
-        cursors[statement] = cursor.execute(statement, values)
+        cursors[statement] = cursor.execute(statement, values, binary=True)
         if len(cursors) > _MAX_KEPT_CURSORS:
             del cursors[next(iter(cursors))]
         return cursor.fetchall() if cursor.rownumber is not None else []

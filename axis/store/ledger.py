@@ -19,7 +19,7 @@ import sqlalchemy as sa
 from axis.errors import AxisError
 from axis.ledger.entry import SealedLedgerEntry, StoredLedgerEntry
 from axis.ledger.row_check import LedgerRowTuple, to_row_tuple
-from axis.store.bulk import InsertBatch
+from axis.store.bulk import InsertBatch, run_frequent_statement
 from axis.store.engine import open_read_connection
 from axis.store.ledger_spans import SPAN_ENTRIES, record_complete_spans
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_HEAD, LEDGER_INBOX, LEDGER_NOTARY
@@ -47,17 +47,20 @@ insert into ledger_inbox ({_COLUMN_LIST}) select * from unnest(
 _SEQUENCE_SQL: Final = f"""
 with taken as (
   delete from ledger_inbox where position in (
-    select position from ledger_inbox order by position limit %(limit)b
+    select position from ledger_inbox order by position limit $1
   ) returning *
 ), fresh as (
   select *, row_number() over (order by position) - 1 as place from taken
   where not exists (select 1 from ledger_entry e where e.entry_id = taken.entry_id)
 ), moved as (
   insert into ledger_entry (log, leaf_index, {_COLUMN_LIST})
-  select %(log)b, %(size)b + place, {_COLUMN_LIST} from fresh order by place
-  returning 1
+  select $2::int2, $3::int8 + place, {_COLUMN_LIST} from fresh order by place
+  returning leaf_index, leaf
+), grown as (
+  update ledger_head set size = $3 + (select count(*) from moved)
+  where log = $2 and exists (select 1 from moved)
 )
-select (select count(*) from moved), (select count(*) from taken)
+select array(select leaf from moved order by leaf_index), (select count(*) from taken)
 """  # noqa: S608  constants only
 
 #: Forces index scans for the rest of the transaction. The size of the inbox varies so much that its
@@ -94,7 +97,6 @@ _SELECT_ANY_PENDING: Final = sa.select(LEDGER_INBOX.c.position).limit(1)
 _LOCK_EPOCH: Final = sa.select(LEDGER_NOTARY.c.epoch).with_for_update()
 _SELECT_LATEST_LOG: Final = sa.select(sa.func.max(LEDGER_HEAD.c.log))
 _SELECT_SIZE: Final = sa.select(LEDGER_HEAD.c.size).where(LEDGER_HEAD.c.log == sa.bindparam("of"))
-_UPDATE_SIZE: Final = sa.update(LEDGER_HEAD).where(LEDGER_HEAD.c.log == sa.bindparam("of"))
 
 _SELECT_LEAVES_SQL: Final = """
 select leaf_index, leaf from ledger_entry
@@ -108,6 +110,7 @@ class SequencingResult(NamedTuple):
     taken: int  #: rows removed from the inbox, duplicates included; 0 if it was empty
     placed: int  #: entries added to the log
     size: int  #: entries in the log now
+    leaves: Sequence[bytes] = ()  #: those of the added entries
 
 
 def build_ledger_rows(entries: Sequence[SealedLedgerEntry]) -> InsertBatch:
@@ -182,16 +185,14 @@ def sequence_entries(
         connection.execute(sa.insert(LEDGER_HEAD).values(log=log, size=0))
         size = 0
     if connection.dialect.name == "postgresql":
-        facts = {"limit": limit, "log": log, "size": size}
         connection.exec_driver_sql(_FORCE_INDEX_SCAN_SQL)
-        placed, taken = connection.exec_driver_sql(_SEQUENCE_SQL, facts).one()
+        ((leaves, taken),) = run_frequent_statement(connection, _SEQUENCE_SQL, (limit, log, size))
     else:
-        placed, taken = _sequence_in_steps(connection, log, size, limit)
-    if placed:
-        connection.execute(_UPDATE_SIZE, {"of": log, "size": size + placed})
+        leaves, taken = _sequence_in_steps(connection, log, size, limit)
+    placed = len(leaves)
     if size % SPAN_ENTRIES + placed >= SPAN_ENTRIES:
         record_complete_spans(connection, log, size + placed)
-    return SequencingResult(taken, placed, size + placed)
+    return SequencingResult(taken, placed, size + placed, leaves)
 
 
 def find_log_size(connection: sa.Connection, log: int) -> int | None:
@@ -379,7 +380,7 @@ def insert_log(connection: sa.Connection, log: int, first: SealedLedgerEntry | N
 
 def _sequence_in_steps(
     connection: sa.Connection, log: int, size: int, limit: int
-) -> tuple[int, int]:
+) -> tuple[list[bytes], int]:
     """Move inbox entries to the log with several statements, as SQLite requires.
 
     This is equivalent to :data:`_SEQUENCE_SQL`; SQLite cannot insert the rows that a statement
@@ -389,7 +390,7 @@ def _sequence_in_steps(
         sa.select(LEDGER_INBOX).order_by(LEDGER_INBOX.c.position).limit(limit)
     ).all()
     if not taken:
-        return 0, 0
+        return [], 0
     known = set(
         connection.scalars(
             sa.select(LEDGER_ENTRY.c.entry_id).where(
@@ -414,8 +415,10 @@ def _sequence_in_steps(
                 for place, row in enumerate(fresh)
             ],
         )
+        head = sa.update(LEDGER_HEAD).where(LEDGER_HEAD.c.log == log)
+        connection.execute(head.values(size=size + len(fresh)))
     connection.execute(sa.delete(LEDGER_INBOX).where(LEDGER_INBOX.c.position <= taken[-1].position))
-    return len(fresh), len(taken)
+    return [row.leaf for row in fresh], len(taken)
 
 
 def _row_to_entry(row: sa.Row[Any]) -> StoredLedgerEntry:

@@ -18,9 +18,11 @@ from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
 
 _COLUMNS: Final = ("entry_id", "package_id", "delivery_id", "leaf", "leaf_hash", "salt", "opening")
 _FIELDS: Final = ("log", "leaf_index", *_COLUMNS)
-#: ``offset 0`` keeps each lookup separate, so that it uses both columns of the index.
+#: ``offset 0`` keeps each lookup separate, so that it uses both columns of the index. The
+#: subqueries hide the arrays' length, so that PostgreSQL does not plan each call again.
 _SELECT_PARTS_SQL: Final = """
-select e.* from unnest(%b::uuid[], %b::uuid[]) as wanted(package, delivery), lateral (
+select e.* from unnest((select %b::uuid[]), (select %b::uuid[])) as wanted(package, delivery),
+lateral (
   select log, leaf_index, {columns}, leaf_index as place from ledger_entry where {whole}
   union all select log, leaf_index, {columns}, leaf_index from ledger_entry where {part}
   union all select null, null, {columns}, position from ledger_inbox where {whole}

@@ -108,6 +108,7 @@ class ReceiptsRequest:
     system_id: str
     skip: int = 0
     limit: int = 200
+    is_own: bool = False  #: the caller already knows that this system has sent the package
 
 
 def list_sender_receipts(
@@ -120,10 +121,11 @@ def list_sender_receipts(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    ids = {request.package_id for request in requests}
+    senders = {request.package_id: request.system_id for request in requests if request.is_own}
     pages = {}
     with open_read_connection(source.engine) as connection:
-        senders = find_sending_systems(connection, ids)
+        if ids := {request.package_id for request in requests} - senders.keys():
+            senders |= find_sending_systems(connection, ids)
         allowed = [r for r in requests if senders.get(r.package_id) == r.system_id]
         own = list_entries_about(connection, {(r.package_id, None) for r in allowed})
         hidden = {entry.entry_id for entry in own} - {e.entry_id for e in _select_steps(own)}
@@ -363,12 +365,15 @@ class ReceiptSource:
         with self._lock:
             newest = self._newest.get(log)
             now = time.monotonic()
-            if (
-                newest is None
-                or now - newest.read_at >= CACHE_TTL_S
-                or (newest.read_at <= (loaded_at or now) and not newest.find_covering(leaf_index))
-            ):
-                newest = self._newest[log] = _CheckpointCache(now, self._read_newest(log))
+            if newest is None or now - newest.complete_at >= CACHE_TTL_S:
+                newest = _CheckpointCache(now, now, *self._read_newest(log))
+            elif newest.read_at <= (loaded_at or now) and not newest.find_covering(leaf_index):
+                # A checkpoint this new has no signatures yet but its own.
+                with open_read_connection(self.engine) as connection:
+                    last = find_last_checkpoint(connection, log)
+                is_same = last and newest.last and last.size == newest.last.size
+                newest = newest._replace(read_at=now, last=newest.last if is_same else last)
+            self._newest[log] = newest
         return newest.find_covering(leaf_index)
 
     def _find_stamped_checkpoint(self, log: int, leaf_index: int) -> SignedCheckpoint | None:
@@ -381,17 +386,16 @@ class ReceiptSource:
                 return None
             return signed._replace(note=select_cosigned_note(connection, signed))
 
-    def _read_newest(self, log: int) -> list[SignedCheckpoint]:
+    def _read_newest(self, log: int) -> list[SignedCheckpoint | None]:
         """Return the newest cosigned checkpoint, followed by the newest signed checkpoint."""
         quorum = max(self._settings.notary.witness_quorum, 1)
         with open_read_connection(self.engine) as connection:
             return [
-                signed._replace(note=select_cosigned_note(connection, signed))
+                signed and signed._replace(note=select_cosigned_note(connection, signed))
                 for signed in (
                     find_last_cosigned_checkpoint(connection, log, at_least=quorum),
                     find_last_checkpoint(connection, log),
                 )
-                if signed is not None
             ]
 
 
@@ -409,13 +413,16 @@ class _CheckpointLookup(NamedTuple):
 
 
 class _CheckpointCache(NamedTuple):
-    """A cache of a log's latest checkpoints, in order of preference."""
+    """A cache of a log's latest checkpoints."""
 
-    read_at: float
-    checkpoints: Sequence[SignedCheckpoint]
+    complete_at: float  #: when the signatures of witnesses and later keys were read
+    read_at: float  #: when the last checkpoint was read
+    cosigned: SignedCheckpoint | None = None
+    last: SignedCheckpoint | None = None
 
     def find_covering(self, leaf_index: int) -> SignedCheckpoint | None:
-        return next((signed for signed in self.checkpoints if signed.size > leaf_index), None)
+        preferred = self.cosigned, self.last
+        return next((signed for signed in preferred if signed and signed.size > leaf_index), None)
 
 
 def _is_office_party(history: DocumentHistory, entry: StoredLedgerEntry, office: str) -> bool:

@@ -31,7 +31,8 @@ def find_first_open_log(connection: sa.Connection) -> int:
 
 def list_open_contradictions(connection: sa.Connection) -> list[Contradiction]:
     """Return the contradictions that no gap covers yet, the newest checkpoint first."""
-    return select_contradictions(connection, find_first_open_log(connection))
+    stored = select_contradictions(connection)
+    return stored and select_contradictions(connection, find_first_open_log(connection))
 
 
 def find_stop(connection: sa.Connection) -> AxisError | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -67,13 +68,18 @@ class MerkleTreeBuilder:
         self.extend(size)
         self.write_tiles()
 
-    def extend(self, size: int) -> None:
+    def extend(self, size: int, last_leaves: Sequence[bytes] = ()) -> None:
         """Extend the Merkle tree to ``size`` entries. Its last tiles are not written yet.
+
+        The database is not read if ``last_leaves`` are all the missing leaves.
 
         Raises:
             AxisError: ``notary.rewritten``: the database does not have this many consecutive
                 entries.
         """
+        if self._tree.size + len(last_leaves) == size:
+            for leaf in last_leaves:
+                self._tree.append(leaf)
         while self._tree.size < size:
             stop = min(self._tree.size + _TILE_FLUSH_ENTRIES, size)
             for leaf in list_leaves_in_range(

@@ -30,7 +30,12 @@ from axis.store.checkpoints import (
     select_cosigned_note,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import find_log_size, list_leaves_in_range, require_notary_epoch
+from axis.store.ledger import (
+    SequencingResult,
+    find_log_size,
+    list_leaves_in_range,
+    require_notary_epoch,
+)
 from axis.workers.notary.building import LEAF_CHUNK_SIZE, MerkleTreeBuilder
 
 
@@ -118,13 +123,17 @@ class LogPublisher(MerkleTreeBuilder):
         return self._written >= self.size
 
     def advance(
-        self, check_clock: Callable[[], datetime], *, size: int | None = None, publish: bool = True
+        self,
+        check_clock: Callable[[], datetime],
+        *,
+        moved: SequencingResult | None = None,
+        publish: bool = True,
     ) -> int:
         """Build, sign and publish all entries after the last checkpoint.
 
         Args:
             check_clock: returns the time of the signature.
-            size: the size of the log, if the caller has just read it.
+            moved: the entries that the caller has just added to the log and committed.
             publish: with False, a later call writes the tiles and the checkpoint to the folder.
                 A log's first checkpoint is always published.
 
@@ -137,10 +146,10 @@ class LogPublisher(MerkleTreeBuilder):
             AxisError: ``ledger.tile-conflict``: a tile already exists with different content.
         """
         # 1. Extend the tree. After a crash here, the correct tiles are found and kept.
-        if size is None:
+        if moved is None:
             with transaction(self._engine) as connection:
-                size = find_log_size(connection, self._log) or 0
-        self.extend(size)
+                moved = SequencingResult(0, 0, find_log_size(connection, self._log) or 0)
+        self.extend(moved.size, moved.leaves)
         if publish := publish or self._signed is None:
             self.write_tiles()
         if self._signed is not None and self._signed.size == self._tree.size:

@@ -34,6 +34,7 @@ from axis.store.checkpoints import (
 )
 from axis.store.engine import transaction
 from axis.store.ledger import (
+    SequencingResult,
     claim_notary_role,
     find_latest_log,
     insert_log,
@@ -116,7 +117,7 @@ class ActiveNotary:
                 )
             placed += moved.placed
             has_backlog = moved.taken >= self._settings.notary.batch
-            self._publish(log, size=moved.size, publish=publish or has_backlog)
+            self._publish(log, moved=moved, publish=publish or has_backlog)
             if not has_backlog:
                 return placed
 
@@ -180,7 +181,9 @@ class ActiveNotary:
         )
         return build_continuation_entry(ended, get_log_origin(self._settings, log), now)
 
-    def _publish(self, log: int, *, size: int | None = None, publish: bool = True) -> None:
+    def _publish(
+        self, log: int, *, moved: SequencingResult | None = None, publish: bool = True
+    ) -> None:
         if not self._signs:
             return
         is_over = self._overlap_until and self._overlap_until <= self._clock.check(signed_at=None)
@@ -191,7 +194,7 @@ class ActiveNotary:
         if signed_at and signed_at > now and self._is_trusted(now):
             signed_at = None  # the clock was ahead at the last signature
         publisher.advance(
-            lambda: self._clock.check(signed_at=signed_at), size=size, publish=publish
+            lambda: self._clock.check(signed_at=signed_at), moved=moved, publish=publish
         )
 
     def _is_trusted(self, now: datetime) -> bool:
