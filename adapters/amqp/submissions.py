@@ -154,6 +154,7 @@ class AmqpSubmissionHandler:
             publisher=self._intake.publisher,
             max_bytes=self._context.settings.limits.package_bytes,
             backpressure=self._intake.backpressure,
+            awaits_receipt=self._context.settings.hub.receipt_s > 0,
         )
 
     def _resolve_reference(self, reference: Reference) -> bytes:

@@ -266,6 +266,7 @@ class GatewayServices:
         relayed: str | None = None,
         peer: PeerHeaders = NO_PEER_HEADERS,
         will_wait: bool = True,
+        awaits_receipt: bool = False,
     ) -> SubmissionHandle:
         """Submit a package for an authenticated system and return a handle for its verdict.
 
@@ -279,6 +280,7 @@ class GatewayServices:
             relayed: the ledger entry of another axis that forwarded the package.
             peer: the addresses for which it was forwarded, and other details.
             will_wait: False if the caller wants an answer before the verdict.
+            awaits_receipt: the caller will also wait for the signed receipt.
 
         Raises:
             IntakeBusyError, BodyStoreFullError, PublishUnconfirmedError: nothing was accepted.
@@ -311,6 +313,7 @@ class GatewayServices:
                 peer=peer,
                 inline_bytes=self.settings.intake.inline_bytes if may_carry else 0,
                 reads_batches=True,
+                awaits_receipt=awaits_receipt,
             )
         except BaseException:
             for future in expected:

@@ -106,6 +106,7 @@ class RestSubmissionHandler:
             relayed=relayed,
             peer=get_routing_headers(call),
             will_wait=wait_s > 0,
+            awaits_receipt=wants_receipts and wait_s > 0,
         )
         # 3. Return the verdict if it is ready in time, otherwise the URL to poll.
         get_ticket(call.scope).end()

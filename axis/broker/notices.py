@@ -44,6 +44,7 @@ class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_
     content: bytes | None = None  #: a small body, which the relay must store
     checksum: bytes | None = None  #: of a stored body; see :mod:`axis.trust.inspection.files`
     reads_batches: bool = False  #: ``reply_to`` understands a :class:`VerdictBatchNotice`
+    awaits_receipt: bool = False  #: the sender also waits for the notary's signature
 
     @property
     def is_repair(self) -> bool:

@@ -62,7 +62,7 @@ def open_notary_signal(engine: sa.Engine, *, is_notary: bool = False) -> Iterato
 def wake_notary(engine: sa.Engine) -> None:
     """Ask the notary for a checkpoint without waiting for it. A failure is ignored."""
     if engine.name != "postgresql":
-        with open_notary_signal(engine) as signal:
+        with suppress(OSError), open_notary_signal(engine) as signal:
             signal.send()
         return
     with (

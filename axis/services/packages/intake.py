@@ -58,13 +58,14 @@ async def submit_package(
     peer: PeerHeaders = NO_PEER_HEADERS,
     inline_bytes: int = 0,
     reads_batches: bool = False,
+    awaits_receipt: bool = False,
 ) -> SubmissionTicket:
     """Store a package from an authenticated system and queue it for validation.
 
     A package over ``max_bytes`` is hashed completely but not kept; the relay records its refusal
     like any other. ``admit`` may refuse a package by its digest and size before it is kept.
     ``relayed`` is the ledger entry under which another axis forwarded the package, and
-    ``peer`` says why it did so.
+    ``peer`` says why it did so. With ``awaits_receipt``, the relay wakes the notary.
 
     A package of up to ``inline_bytes`` is not stored, but carried in ``ticket.notice``. Unless its
     verdict arrives, the caller must call :func:`store_carried_bodies` before it tells the sender
@@ -115,6 +116,7 @@ async def submit_package(
         content=content,
         checksum=checksum.finish() if body.size_bytes > MAX_PIPED_BYTES else None,
         reads_batches=reads_batches,
+        awaits_receipt=awaits_receipt,
     )
     await publisher.publish(encode_notice(notice), routing_key=get_intake_queue(scanner.lane))
     return replace(ticket, notice=notice)

@@ -116,7 +116,6 @@ def _run_as_active_notary(
         open_notary_signal(engine, is_notary=True) as signal,
     ):
         notary = settings.notary
-        interval_s, rate = notary.interval_ms / 1000, notary.checkpoints_per_s
         idle_s = _WITNESS_ROUND_INTERVAL_S if notary.witnesses else _IDLE_ROUND_INTERVAL_S
         tick_at = allowed_at = time.monotonic()
         idle_until = elapsed()
@@ -127,25 +126,25 @@ def _run_as_active_notary(
             if is_tick := time.monotonic() >= tick_at:
                 # Check that we still hold the lock and that no witness contradicts the log.
                 witnesses.check()
-                has_work = lock.run_query(has_inbox_entries) or not term.is_published
-                is_due, tick_at = has_work or elapsed() >= idle_until, time.monotonic() + interval_s
-            if not (is_requested or (is_tick and is_due)):
-                continue
-            # 4. Keep the limit on checkpoints. The requests that arrive meanwhile share this round.
-            if stop.wait(allowed_at - time.monotonic()):
-                break
-            signal.wait(0)
-            began = time.monotonic()
-            # 5. Order the pending entries and sign. Only the timer publishes the tiles.
-            placed = term.run_round(publish=is_tick)
-            if term.can_sign:
+                is_due = lock.run_query(has_inbox_entries) or not term.is_published
+                is_due |= elapsed() >= idle_until
+            else:  # a request that the last round has served must not wait for the limit
+                is_early = time.monotonic() < allowed_at
+                is_due = is_requested and (not is_early or lock.run_query(has_inbox_entries))
+            # 4. Keep the limit on checkpoints. Requests that arrive meanwhile share the round.
+            if is_due and not stop.wait(allowed_at - time.monotonic()):
+                signal.wait(0)
+                began = time.monotonic()
+                # 5. Order the pending entries and sign. Only the timer publishes the tiles.
+                if placed := term.run_round(publish=is_tick):
+                    allowed_at = began + 1 / notary.checkpoints_per_s
+                    increment_counter("axis_entries_placed", placed)
+                    _LOG.debug("entries sequenced", extra={"count": placed})
+                idle_until = elapsed() + idle_s
+            if (is_due or is_requested) and term.can_sign:
                 signal.send()
             if is_tick:
-                tick_at, idle_until = time.monotonic() + interval_s, elapsed() + idle_s
-            if placed:
-                allowed_at = began + 1 / rate
-                increment_counter("axis_entries_placed", placed)
-                _LOG.debug("entries sequenced", extra={"count": placed})
+                tick_at = time.monotonic() + notary.interval_ms / 1000
         if not term.is_published:
             term.run_round()
 

@@ -49,6 +49,7 @@ from axis.store.bodies.errors import BodyCorruptError
 from axis.store.deliveries import mark_offered
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
+from axis.store.notary_signal import wake_notary
 from axis.store.pending_packages import mark_packages_set_aside
 from axis.trust.inspection.inspect import PackageInspection
 from axis.workers.relay.batches import BatchOutcome, SetAsidePackage, ValidatedBatch
@@ -327,7 +328,7 @@ class RelayPipeline:
         outcome: BatchOutcome,
     ) -> RecordedBatch:
         with outcome.stages.stage("record"):
-            return commit_batch(
+            recorded = commit_batch(
                 self.engine,
                 [package for _, package in judged],
                 redelivered={
@@ -337,6 +338,9 @@ class RelayPipeline:
                 clock=self.clock,
                 types=self.reference.get_types(),
             )
+            if any(package.notice.awaits_receipt for _, package in judged):
+                wake_notary(self.engine)  # it signs while the verdict travels to the sender
+        return recorded
 
     def _record_failures(self, aside: Sequence[SetAsidePackage]) -> None:
         """Record the packages that could not be processed.
