@@ -114,28 +114,18 @@ async def _probe_amqp(url: str, broker: BrokerState) -> None:
         )
         broker.version = str(properties.get("version", "–"))
         broker.cluster = str(properties.get("cluster_name", "–"))
+        channel = None
         for queue, arguments in broker.wanted.items():
-            await _probe_queue(connection, broker, queue, arguments)
+            channel = channel or await open_channel(connection, confirms=False)
+            try:
+                broker.queues[queue] = await read_queue_counts(channel, queue)
+                await declare_queue(channel, queue, arguments)
+            except ChannelNotFoundEntity:  # the processes declare a missing queue, not this check
+                channel = None  # RabbitMQ closes it after an error
+            except UnsafeQueueError as error:
+                broker.unsafe.append(error)
+                channel = None
         broker.takes = await _is_accepting_messages(connection)
-
-
-async def _probe_queue(
-    connection: AbstractConnection,
-    broker: BrokerState,
-    queue: str,
-    arguments: Mapping[str, str | int],
-) -> None:
-    channel = await open_channel(connection, confirms=False)
-    try:
-        broker.queues[queue] = await read_queue_counts(channel, queue)
-    except ChannelNotFoundEntity:
-        return  # The queue is missing. The processes declare it, not this check.
-    try:
-        await declare_queue(channel, queue, arguments)
-    except UnsafeQueueError as error:
-        broker.unsafe.append(error)
-        return
-    await channel.close()
 
 
 async def _is_accepting_messages(connection: AbstractConnection) -> bool:

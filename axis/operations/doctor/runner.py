@@ -36,13 +36,16 @@ log = logging.getLogger(__name__)
 _PREREQUISITE_TIME_SHARE: Final = 0.6
 #: Nobody waits for the scheduler's checks, and a machine that is merely busy needs no alert.
 _WATCHED_TIME_FACTOR: Final = 3
+#: The share of that time in which they run in turn, and so need only one database connection.
+_SERIAL_TIME_SHARE: Final = 0.1
 
 
 def run_watched_checks(settings: Settings) -> list[CheckOutcome]:
     """Run the health checks that raise alerts."""
     doctor = replace(settings.doctor, answer_s=settings.doctor.answer_s * _WATCHED_TIME_FACTOR)
     names = [check.name for check in ALL_CHECKS if check.is_watched]
-    return run_checks(replace(settings, doctor=doctor), names)
+    serial_s = doctor.answer_s * _SERIAL_TIME_SHARE
+    return run_checks(replace(settings, doctor=doctor), names, serial_s=serial_s)
 
 
 def run_checks(
@@ -50,6 +53,7 @@ def run_checks(
     only: Collection[str] = (),
     *,
     now: Callable[[], datetime] = lambda: datetime.now(UTC),
+    serial_s: float = 0.0,
 ) -> list[CheckOutcome]:
     """Run the read-only health checks and return their results in definition order.
 
@@ -60,6 +64,7 @@ def run_checks(
         only: the names of the checks to run; empty means all. Their prerequisites also run, but
             those results are not returned.
         now: returns the current time.
+        serial_s: for this long, a check starts only after the previous one has ended.
 
     Raises:
         AxisError: ``doctor.no-such-check``: there is no such check.
@@ -75,16 +80,22 @@ def run_checks(
     first_until = time.monotonic() + settings.doctor.answer_s * _PREREQUISITE_TIME_SHARE
     first = [check for check in ALL_CHECKS if check.name in needed]
     independent = [check for check in wanted if not check.needs and check.name not in needed]
+    serial_until = time.monotonic() + serial_s
+
+    def start(check: HealthCheck) -> _CheckThread:
+        run = _CheckThread(check, context, resources)
+        if time.monotonic() < serial_until:
+            run.wait_for_outcome(serial_until)
+        return run
+
     with resources.hold():
-        runs = {
-            check.name: _CheckThread(check, context, resources) for check in (*first, *independent)
-        }
+        runs = {check.name: start(check) for check in (*first, *independent)}
         outcomes = {check.name: runs[check.name].wait_for_outcome(first_until) for check in first}
         unavailable = {name for name, outcome in outcomes.items() if _is_blocking(outcome)}
         later = [check for check in wanted if check.needs]
         for check in later:
             if not unavailable & set(check.needs):
-                runs[check.name] = _CheckThread(check, context, resources)
+                runs[check.name] = start(check)
         for check in wanted:
             if check.name in outcomes:
                 continue

@@ -63,3 +63,16 @@ def test_checks_that_outlast_their_rounds_leave_nothing_behind(
     wait_for(lambda: not any(thread.is_alive() for thread in threads))
     wait_for(lambda: count_sessions() <= before)
     wait_for(lambda: {o.verdict for o in runner.run_checks(settings)} == {CheckStatus.GOOD})
+
+
+def test_checks_that_run_in_turn_share_one_connection(postgresql_engine, tmp_path, monkeypatch):
+    def note_session(context, findings):
+        with transaction(context.engine) as connection:
+            findings.note(pid=connection.scalar(sa.text("select pg_backend_pid()")))
+
+    checks = [replace(CHECKS["settings"], name=f"check-{n}", look=note_session) for n in range(20)]
+    monkeypatch.setattr(runner, "ALL_CHECKS", checks)
+    url = postgresql_engine.url.render_as_string(hide_password=False)
+    settings = Settings(home=str(tmp_path), database=DatabaseSettings(url=url))
+    outcomes = runner.run_checks(settings, serial_s=60)
+    assert len({outcome.facts["pid"] for outcome in outcomes}) == 1
