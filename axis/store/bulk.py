@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import cache, lru_cache
@@ -236,6 +237,19 @@ def prefer_indexes(connection: sa.Connection) -> None:
         connection.exec_driver_sql(
             "select set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)"
         )
+
+
+def build_id_filter(
+    connection: sa.Connection, column: sa.ColumnElement[Any], ids: Collection[UUID]
+) -> sa.ColumnElement[bool]:
+    """Build an IN condition with a single parameter.
+
+    With one for each id, every connection would cache a large statement for each length of list.
+    """
+    if is_postgresql(connection):
+        return column == sa.any_(sa.literal(list(ids), sa.ARRAY(sa.Uuid)))
+    listed = sa.func.json_each(json.dumps([each.hex for each in ids])).table_valued("value")
+    return column.in_(sa.select(listed.c.value))
 
 
 def select_rows_by_ids(

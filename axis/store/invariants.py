@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from datetime import datetime
+from functools import partial
 from typing import Any, Final
 from uuid import UUID
 
 import msgspec
 import sqlalchemy as sa
 
-from axis.store.bulk import prefer_indexes
+from axis.store.bulk import build_id_filter, prefer_indexes
 from axis.store.documents import find_owner_ids
 from axis.store.records import select_record, upsert_record
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -160,14 +161,17 @@ def list_ledger_packages(
 
 def find_changed_documents(connection: sa.Connection, package_ids: Collection[UUID]) -> set[UUID]:
     """Return the documents of some packages that have a change, or two copies for one office."""
+    if not package_ids:
+        return set()
     link, c, target = DOCUMENT_LINK.c, DELIVERY.c, CHANGE_REQUEST.c.target_package_id
     prefer_indexes(connection)
+    is_listed = partial(build_id_filter, connection, ids=package_ids)
     queries = (
-        sa.select(link.document_id).where(link.package_id.in_(package_ids)),
-        sa.select(link.document_id).where(link.document_id.in_(package_ids)),
-        sa.select(target).where(target.in_(package_ids)),
+        sa.select(link.document_id).where(is_listed(link.package_id)),
+        sa.select(link.document_id).where(is_listed(link.document_id)),
+        sa.select(target).where(is_listed(target)),
         sa.select(c.package_id)
-        .where(c.package_id.in_(package_ids), c.fetched_at.is_not(None))
+        .where(is_listed(c.package_id), c.fetched_at.is_not(None))
         .group_by(c.package_id, c.office_id)
         .having(sa.func.count() > 1),
     )
