@@ -17,6 +17,8 @@ _FULL_COLLECTION_INTERVAL: Final = 50
 
 _M_TRIM_THRESHOLD: Final = -1
 _M_MMAP_THRESHOLD: Final = -3
+_M_ARENA_MAX: Final = -8
+_DEFAULT_MMAP_THRESHOLD_BYTES: Final = 128 * 1024
 
 
 def keep_freed_buffers() -> None:
@@ -29,6 +31,19 @@ def keep_freed_buffers() -> None:
         mallopt = ctypes.CDLL(None).mallopt
         mallopt(_M_MMAP_THRESHOLD, MAX_HEAP_BUFFER_BYTES)
         mallopt(_M_TRIM_THRESHOLD, KEPT_FREE_BYTES)
+
+
+def release_freed_buffers() -> None:
+    """Keep the GNU C library from holding on to freed memory. Call it before starting threads.
+
+    By default, threads get separate heaps, up to eight for each core, and each heap keeps most of
+    what it has ever needed. The library also stops returning buffers of a size that it has freed
+    once. A process whose tasks move between threads thus grows until each task has used each heap.
+    """
+    if platform.libc_ver()[0] == "glibc":
+        mallopt = ctypes.CDLL(None).mallopt
+        mallopt(_M_ARENA_MAX, 1)
+        mallopt(_M_MMAP_THRESHOLD, _DEFAULT_MMAP_THRESHOLD_BYTES)  # setting it keeps it constant
 
 
 def defer_full_collections() -> None:
