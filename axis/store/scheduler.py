@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import sqlalchemy as sa
 
@@ -18,6 +18,9 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import SCHEDULER_ROUND, SYSTEM_HEALTH
 from axis.store.tables.peers import PEER_HELD_ITEM, PEER_REFUSAL, PEER_RELAY
 from axis.store.tables.webhooks import WEBHOOK_HEALTH, WEBHOOK_PUSH
+
+#: An event that is further in the future was recorded by a wrong clock.
+MAX_CLOCK_LEAD: Final = timedelta(minutes=10)
 
 
 class SchedulerRun(NamedTuple):
@@ -53,7 +56,7 @@ def build_elapsed_filter(
     With ``now``, a time far in the future also matches, as in :func:`build_due_filter`.
     """
     is_old = column < before
-    return is_old if now is None else sa.or_(is_old, column > now + timedelta(minutes=10))
+    return is_old if now is None else sa.or_(is_old, column > now + MAX_CLOCK_LEAD)
 
 
 def advance_future_retries(connection: sa.Connection, now: datetime) -> None:

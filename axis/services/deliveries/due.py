@@ -99,19 +99,26 @@ class DeliveryScheduler:
         self.release_deliveries()
         if not self._is_migrated:  # one batch in each round, so that deliveries are not delayed
             self._is_migrated = migrate_next_batch(self.engine) is None
-        if (
-            self._aged_at is not None
-            and abs(current_round.at - self._aged_at) < EXPIRY_CHECK_INTERVAL
-        ):
+        if not self._is_expiry_check_due(current_round.at):
             return
-        self._reroute(self._load_directory(), _is_outdated)
-        self._check_routes(self._load_directory(), _list_refused_by_link)
-        self._correct_misdeliveries(self._load_directory())
+        directory = self._load_directory()
+        self._reroute(directory, _is_outdated)
+        self._check_routes(directory, _list_refused_by_link)
+        self._correct_misdeliveries(directory)
         if not find_clock_ahead(self.engine, current_round.at):
             if current_round.resumes_at is None:
                 self.expire_deliveries()
             self.send_reminders()
         self._aged_at = current_round.at
+
+    def is_due(self, now: datetime) -> bool:
+        """Return whether a round has work even if no delivery or directory entry has changed."""
+        if self._directory is None or not self._is_migrated or self._is_expiry_check_due(now):
+            return True
+        return self._period != (self._directory.version, self._directory.get_period_index(now))
+
+    def _is_expiry_check_due(self, now: datetime) -> bool:
+        return self._aged_at is None or abs(now - self._aged_at) >= EXPIRY_CHECK_INTERVAL
 
     def send_reminders(self) -> int:
         """Remind offices of missed or upcoming deadlines and return the number of reminders."""

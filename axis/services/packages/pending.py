@@ -54,22 +54,23 @@ class PackageResubmitter:
     engine: sa.Engine
     amqp: AmqpSettings
     clock: Callable[[], datetime]
-    _rounds: int = 0
+    _has_started: bool = False
     _unreadable: int = 0  #: messages in the parking queue that are not notices
 
-    async def run_round(self) -> int:
+    async def run_round(self, *, checks_parked: bool = False) -> int:
         """Resubmit the pending packages that are due, and return how many were resubmitted.
 
         The first round also resubmits packages that were set aside, because the axis may have been
         fixed, and all packages if the intake queue is empty, because RabbitMQ may have lost data.
+        With ``checks_parked``, it reads the parking queue even if no package is due.
 
         Raises:
             BusUnavailableError: RabbitMQ cannot be reached; the next round retries.
         """
-        is_first, published = self._rounds == 0, 0
+        is_first, published = not self._has_started, 0
         now = self.clock()
         is_due = any(package.is_due(now) for package in await asyncio.to_thread(self._load_pending))
-        if is_first or is_due or self._rounds % PARKED_CHECK_ROUNDS == 0:
+        if is_first or is_due or checks_parked:
             async with self._open_channel("axis clock: package resubmission") as channel:
                 await self.record_parked(channel)
                 waiting = (await read_queue_counts(channel, INTAKE_QUEUE)).messages
@@ -82,7 +83,7 @@ class PackageResubmitter:
                         if package.is_due(now) or (is_first and _is_due_at_start(package, waiting))
                     ],
                 )
-        self._rounds += 1
+        self._has_started = True
         return published
 
     async def retry_refused_calls(self) -> None:

@@ -25,6 +25,7 @@ class SearchIndexer:
     def __init__(self, engine: sa.Engine) -> None:
         self._engine = engine
         self._last_scan_at: datetime | None = None
+        self.has_backlog = False  #: whether the last round has left packages for the next one
 
     def run_round(self, now: datetime, *, most: int = 20) -> int:
         """Index new packages and return how many were indexed.
@@ -36,9 +37,9 @@ class SearchIndexer:
         """
         done = 0
         for _ in range(most):
-            written, more = self._index_batch(now)
+            written, self.has_backlog = self._index_batch(now)
             done += written
-            if not more:
+            if not self.has_backlog:
                 break
         return done
 

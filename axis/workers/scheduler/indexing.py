@@ -10,6 +10,7 @@ import sqlalchemy as sa
 
 from axis.services.reports.statistics.counting import HourlyAggregator
 from axis.services.search.indexing import SearchIndexer
+from axis.store.due_work import WorkState, select_ledger_version
 
 
 @dataclass(slots=True, kw_only=True)
@@ -20,6 +21,7 @@ class IndexingJob:
     clock: Callable[[], datetime]
     _filler: SearchIndexer = field(init=False)
     _counter: HourlyAggregator = field(init=False)
+    _version: object = field(init=False, default=None)
 
     def __post_init__(self) -> None:
         """Create the search indexer and the statistics aggregator.
@@ -28,6 +30,13 @@ class IndexingJob:
         """
         self._filler = SearchIndexer(self.engine)
         self._counter = HourlyAggregator(self.engine)
+
+    def find_work(self, connection: sa.Connection) -> WorkState:
+        """Return whether a round is due. New packages change the version."""
+        version, now = select_ledger_version(connection), self.clock()
+        if version != self._version:
+            self._version, self._counter.changed_at = version, now
+        return WorkState(self._filler.has_backlog or self._counter.is_due(now), version)
 
     def run_round(self) -> None:
         """Update the search index and statistics with new packages and deliveries.

@@ -30,8 +30,12 @@ async def run_periodically(
     *,
     every_s: float,
     first_s: float = 0.0,
+    rest: Callable[[float], Awaitable[None]] = asyncio.sleep,
 ) -> None:
-    """Run a task after ``first_s`` seconds, and then at a fixed interval."""
+    """Run a task after ``first_s`` seconds, and then at a fixed interval.
+
+    ``rest`` waits for the interval after a success, or for several if there is nothing to do.
+    """
     await asyncio.sleep(first_s)
     may_have_alarm = True  # an earlier scheduler may have raised one
     while True:
@@ -43,7 +47,10 @@ async def run_periodically(
                 record = partial(raise_alarm, engine, problem.refusal)
             failure = await _try_task(name, partial(asyncio.to_thread, record, name, now=clock()))
             may_have_alarm = bool(cause or failure)
-        await asyncio.sleep(min(every_s, _RETRY_S) if may_have_alarm else every_s)
+        if may_have_alarm:
+            await asyncio.sleep(min(every_s, _RETRY_S))
+        else:  # if it cannot tell whether there is work, the task runs
+            await _try_task(name, partial(rest, every_s))
 
 
 async def _try_task(name: str, work: Callable[[], Awaitable[object]]) -> AxisError | None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from collections.abc import AsyncIterator, Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager
@@ -30,7 +31,7 @@ from axis.operations.alerts.probes import probe_supporting_servers
 from axis.operations.alerts.watch import HealthMonitor
 from axis.services.accounts.access_log_days import record_daily_digests
 from axis.services.accounts.action_log import log_admin_actions
-from axis.services.attachments.inspection.quarantine import apply_recent_blocks
+from axis.services.attachments.inspection.quarantine import RELAY_DELAY, apply_recent_blocks
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.audit.renewal import renew_evidence_records
 from axis.services.certificates.trust_source import open_trust_source
@@ -45,6 +46,12 @@ from axis.services.packages.signxml_checks import SignxmlChecker
 from axis.services.recovery.revocations import open_watched_database, synchronize_record
 from axis.services.systems.connection_checks import send_due_checks
 from axis.settings import Settings
+from axis.store.due_work import (
+    WorkState,
+    select_action_work,
+    select_attachment_work,
+    select_delivery_work,
+)
 from axis.store.engine import transaction, use_local_commits
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.lock import hold_role_lock
@@ -55,6 +62,7 @@ from axis.workers.scheduler.indexing import IndexingJob
 from axis.workers.scheduler.maintenance import OCSP_EVERY_S, MaintenanceJob
 from axis.workers.scheduler.periodic import run_periodically
 from axis.workers.scheduler.reports import ReportScheduler
+from axis.workers.scheduler.resting import ProbeSession, WorkGate
 
 log = logging.getLogger(__name__)
 
@@ -86,7 +94,7 @@ class SchedulerProcess:
         )
         self._resubmission = PackageResubmitter(engine=engine, amqp=settings.amqp, clock=clock)
         self._watchdog = MonitorWatchdog(settings)
-        self._rounds = 0
+        self._queues_due_at = float("-inf")  #: monotonic time of the next check of the queues
         self._declared: frozenset[str] = frozenset()  #: systems whose queues were declared
 
     async def run(self, stop: asyncio.Event) -> None:
@@ -106,14 +114,9 @@ class SchedulerProcess:
                     hold_role_lock(self._engine, "clock") as lock,
                     use_local_commits(self._engine) as alert_engine,
                 ):
-                    async with self._run_background_tasks(alert_engine):
-                        # After a step back, new tasks forget the delays that they have noted.
-                        last = self._clock()
-                        while not stop.is_set() and (now := self._clock()) > last - TOLERANCE:
-                            last = now
-                            await self.run_round()
-                            await sleep_unless_stopped(stop, self._settings.clock.interval_s)
-                            await asyncio.to_thread(lock.check)
+                    session = ProbeSession(lock)
+                    async with self._run_background_tasks(alert_engine, session):
+                        await self._run_rounds(WorkGate(session, self._find_work), stop)
             except NotaryBusyError:
                 self._watchdog.record_round()
                 await sleep_unless_stopped(stop, _STANDBY_RETRY_S)
@@ -122,8 +125,26 @@ class SchedulerProcess:
                 log.warning("waiting for the database", extra={"facts": dict(error.facts)})
                 await sleep_unless_stopped(stop, _STANDBY_RETRY_S)
 
+    async def _run_rounds(self, gate: WorkGate, stop: asyncio.Event) -> None:
+        # After a step back, new tasks forget the delays that they have noted.
+        last, has_work = self._clock(), True
+        while not stop.is_set() and (now := self._clock()) > last - TOLERANCE:
+            last = now
+            if has_work:
+                await self.run_round()
+            await sleep_unless_stopped(stop, self._settings.clock.interval_s)
+            has_work = await asyncio.to_thread(gate.has_work)
+
+    def _find_work(self, connection: sa.Connection) -> WorkState:
+        now = self._clock()
+        is_due, version = select_delivery_work(connection, self._settings.clock, now)
+        is_due = is_due or self._due.is_due(now) or time.monotonic() >= self._queues_due_at
+        return WorkState(is_due, version)
+
     @asynccontextmanager
-    async def _run_background_tasks(self, alert_engine: sa.Engine) -> AsyncIterator[None]:
+    async def _run_background_tasks(
+        self, alert_engine: sa.Engine, session: ProbeSession
+    ) -> AsyncIterator[None]:
         """Run the slow background tasks while this process is the active scheduler."""
         settings = self._settings
         upkeep = MaintenanceJob(engine=self._engine, settings=settings, clock=self._clock)
@@ -140,6 +161,10 @@ class SchedulerProcess:
             trust=open_trust_source(self._engine, settings),
             clock=self._clock,
         )
+
+        def find_attachment_work(connection: sa.Connection) -> WorkState:
+            now = self._clock()
+            return select_attachment_work(connection, now, blocked_since=now - RELAY_DELAY)
 
         async def check_attachments() -> None:
             await asyncio.to_thread(
@@ -183,7 +208,12 @@ class SchedulerProcess:
         repeat = partial(run_periodically, self._engine, self._clock)
         works = [
             repeat("CRL", retry_lists, every_s=OCSP_EVERY_S),
-            repeat("action log", log_actions, every_s=5),
+            repeat(
+                "action log",
+                log_actions,
+                every_s=5,
+                rest=WorkGate(session, select_action_work).wait,
+            ),
             repeat("record of revocations", save_revocations, every_s=60),
             repeat("evidence records", renew_records, every_s=3600),
             repeat("upkeep", maintain, every_s=settings.trust.fetch_every_s),
@@ -191,9 +221,17 @@ class SchedulerProcess:
                 "OCSP", fetch_responses, every_s=min(OCSP_EVERY_S, settings.trust.fetch_every_s)
             ),
             repeat(
-                "search index and statistics", index_and_count, every_s=settings.clock.interval_s
+                "search index and statistics",
+                index_and_count,
+                every_s=settings.clock.interval_s,
+                rest=WorkGate(session, follower.find_work).wait,
             ),
-            repeat("attachments", check_attachments, every_s=settings.attachments.every_s),
+            repeat(
+                "attachments",
+                check_attachments,
+                every_s=settings.attachments.every_s,
+                rest=WorkGate(session, find_attachment_work).wait,
+            ),
             repeat("signxml", check_packages, every_s=signxml_s, first_s=signxml_s),
             repeat(
                 "invariants", check_documents, every_s=CHECK_INTERVAL_S, first_s=CHECK_INTERVAL_S
@@ -210,6 +248,7 @@ class SchedulerProcess:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
+            await asyncio.to_thread(session.close)
             await asyncio.to_thread(checker.close)
             await asyncio.to_thread(signxml.close)
 
@@ -231,9 +270,11 @@ class SchedulerProcess:
                 await asyncio.to_thread(retry_alert_messages, alert_engine, now)
 
         every_s = settings.alerts.every_s
-        times = {"every_s": every_s, "first_s": min(every_s, _FIRST_ALERT_CHECK_DELAY_S)}
+        first_s = min(every_s, _FIRST_ALERT_CHECK_DELAY_S)
         return [
-            run_periodically(alert_engine, self._clock, name, work, **times)
+            run_periodically(
+                alert_engine, self._clock, name, work, every_s=every_s, first_s=first_s
+            )
             for name, work in (("alerts", watch.run_once), ("supporting servers", probe_servers))
         ]
 
@@ -243,33 +284,37 @@ class SchedulerProcess:
         Raises:
             DatabaseUnavailableError: the next round does the rest.
         """
+        began = time.monotonic()
+        checks_queues = began >= self._queues_due_at
         await asyncio.to_thread(self._due.run_round)
         await asyncio.to_thread(
             send_due_checks, self._engine, self._settings.clock, now=self._clock()
         )
         try:
-            await self._resubmission.run_round()
-            await self.notify()
+            await self._resubmission.run_round(checks_parked=checks_queues)
+            await self.notify(declares=checks_queues)
+            if checks_queues:
+                self._queues_due_at = began + PARKED_CHECK_ROUNDS * self._settings.clock.interval_s
         except BusUnavailableError as error:
+            self._queues_due_at = began  # no round is skipped until RabbitMQ is back
             log.warning("waiting for RabbitMQ", extra={"facts": dict(error.facts)})
         except UnsafeQueueError as error:  # the work in the database is done already
             log.error(
                 "RabbitMQ has an unsafe queue configuration", extra={"facts": dict(error.facts)}
             )
 
-    async def notify(self) -> int:
+    async def notify(self, *, declares: bool = False) -> int:
         """Publish any missing delivery notifications and return how many were sent.
 
         This connects to RabbitMQ only if notices are due or queues may be missing. Queues are
-        declared for a new system, and again every few rounds in case any were lost.
+        declared for a new system, and with ``declares`` for all systems, in case any were lost.
 
         Raises:
             BusUnavailableError: RabbitMQ cannot be reached.
             DatabaseUnavailableError: the database cannot be reached.
         """
         systems, is_due = await asyncio.to_thread(self._load_queued_systems)
-        self._rounds += 1
-        is_declared = systems <= self._declared and self._rounds % PARKED_CHECK_ROUNDS
+        is_declared = systems <= self._declared and not declares
         if not systems or (is_declared and not is_due):
             return 0
         async with self._open_notifier(systems) as notifier:

@@ -87,6 +87,8 @@ class ReportScheduler:
     _mail_at: datetime = field(init=False, default=datetime.min.replace(tzinfo=UTC))
     #: The next attempt for each file with refused recipients, by the file's path.
     _retry_at: dict[str, datetime] = field(init=False, default_factory=dict)
+    #: When the next period of each kind can be closed. Other processes can only postpone that.
+    _close_at: dict[PeriodKind, datetime] = field(init=False, default_factory=dict)
 
     def __post_init__(self) -> None:
         """Read the report schedule from the settings.
@@ -122,6 +124,8 @@ class ReportScheduler:
         )
 
     def _close_next(self, kind: PeriodKind, now: datetime) -> int:
+        if now < self._close_at.get(kind, now):
+            return 0
         with transaction(self.engine) as connection:
             last = find_last_closed_period(connection, like=PERIOD_KEY_PATTERNS[kind])
             first = None if last else find_first_verdict_time(connection)
@@ -135,7 +139,8 @@ class ReportScheduler:
             period = get_last_closable_period(kind, now - CLOSING_DELAY, self.days)
         else:
             period = get_period_containing(kind, first.astimezone(VIETNAM_TIMEZONE).date())
-        if period.closes_at(self.days) + CLOSING_DELAY > now:
+        self._close_at[kind] = period.closes_at(self.days) + CLOSING_DELAY
+        if now < self._close_at[kind]:
             return 0
         if kind is PeriodKind.DAILY:
             close_daily_report(self.engine, period, now=now, deadlines=self._deadlines)

@@ -13,7 +13,6 @@ from axis.broker.topology import DELIVERY_EXCHANGE, declare_system_queues, decla
 from axis.delivery.states import DeliveryState
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.services.deliveries.requeue import requeue_deliveries
-from axis.services.packages.pending import PARKED_CHECK_ROUNDS
 from axis.settings import SchedulerSettings
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
@@ -140,8 +139,7 @@ async def test_queues_that_rabbitmq_lost_are_declared_again(
     name = axis.settings.amqp.url.rsplit("/", 1)[-1]
     rabbitmq.delete_vhost(name)
     rabbitmq.add_vhost(name)
-    for _ in range(PARKED_CHECK_ROUNDS):
-        await clock.notify()
+    await clock.run_round()
     assert await queue_depth(axis, QUEUE) == 0
 
 

@@ -12,7 +12,6 @@ from axis.broker.notices import IntakeNotice, encode_notice
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology
 from axis.services.packages.pending import (
     MAX_AUTOMATIC_RETRIES,
-    PARKED_CHECK_ROUNDS,
     WORKER_ENDED_CAUSE,
     PackageResubmitter,
 )
@@ -112,8 +111,7 @@ async def test_packages_leave_the_parking_queue_and_what_is_no_notice_stays(
     work = resubmission(axis)
     assert await work.run_round() == 0
     await park(axis, b"garbage", encode_notice(notice))
-    for _ in range(PARKED_CHECK_ROUNDS):
-        assert await work.run_round() == 0  # it waits for a person, or for a restart
+    assert await work.run_round(checks_parked=True) == 0  # it waits for a person, or for a restart
     await until_depth(axis, PARKED_QUEUE, 1)
     with transaction(axis.engine) as connection:
         (found,) = list_pending_packages(connection)

@@ -11,8 +11,10 @@ import sqlalchemy as sa
 from axis.ledger.entry import EntrySealer
 from axis.settings import AlertSettings, SchedulerSettings, Settings
 from axis.store.engine import transaction
+from axis.store.lock import hold_role_lock
 from axis.store.statistics import DOCUMENTS_BUCKET, list_hourly_traffic
 from axis.workers.scheduler.process import SchedulerProcess
+from axis.workers.scheduler.resting import ProbeSession
 from tests.support.search_documents import NOW, Shelf
 
 
@@ -34,9 +36,11 @@ async def test_a_document_is_found_and_counted_while_the_clock_runs(
             rows = list_hourly_traffic(connection, since=NOW - timedelta(hours=1), until=now)
         return sum(row.deliveries for row in rows if row.bucket == DOCUMENTS_BUCKET)
 
-    async with clock._run_background_tasks(clock._engine), asyncio.timeout(120):
-        while shelf.find("lien thong") != ["1/A"] or counted() != 1:
-            await asyncio.sleep(0.05)
-        shelf.put("Báo cáo mưa lũ", "2/A")
-        while shelf.find("mua lu") != ["2/A"]:
-            await asyncio.sleep(0.05)
+    with hold_role_lock(sqlite_engine, "clock") as lock:
+        tasks = clock._run_background_tasks(sqlite_engine, ProbeSession(lock))
+        async with tasks, asyncio.timeout(120):
+            while shelf.find("lien thong") != ["1/A"] or counted() != 1:
+                await asyncio.sleep(0.05)
+            shelf.put("Báo cáo mưa lũ", "2/A")
+            while shelf.find("mua lu") != ["2/A"]:
+                await asyncio.sleep(0.05)

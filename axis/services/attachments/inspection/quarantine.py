@@ -28,7 +28,7 @@ from axis.store.packages import find_packages
 from axis.store.peers import filter_forwarded_deliveries
 
 #: A relay may still be recording packages that it screened before a file was blocked.
-_RELAY_DELAY: Final = timedelta(minutes=10)
+RELAY_DELAY: Final = timedelta(minutes=10)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -146,7 +146,7 @@ def apply_recent_blocks(engine: sa.Engine, sealer: EntrySealer, *, now: datetime
         DatabaseUnavailableError: the database cannot be reached.
     """
     with open_read_connection(engine) as connection:
-        recent = attachments.list_file_blocks(connection, since=now - _RELAY_DELAY)
+        recent = attachments.list_file_blocks(connection, since=now - RELAY_DELAY)
     for block in recent:
         with transaction(engine) as connection:
             _apply_block(connection, block, sealer, now)

@@ -1,8 +1,8 @@
 """Count the deliveries of each hour, and recount at growing intervals while they progress.
 
 An hour is recounted when its age has grown by a quarter. The current hour is thus recounted every
-minute, and an hour of yesterday every few hours. Each hour is counted a few dozen times in total,
-and no count is far behind.
+minute while there is traffic, and an hour of yesterday every few hours. Each hour is counted a few
+dozen times in total, and no count is far behind.
 """
 
 from __future__ import annotations
@@ -53,6 +53,19 @@ class HourlyAggregator:
 
     def __init__(self, engine: sa.Engine) -> None:
         self._engine = engine
+        self._counted: tuple[datetime, datetime] | None = None  #: the current hour, and when
+        #: When the deliveries were last seen to change. None means that nobody reports it.
+        self.changed_at: datetime | None = None
+
+    def is_due(self, now: datetime) -> bool:
+        """Return whether the last round has left work, or the current hour needs a count."""
+        if self._counted is None:
+            return True
+        return self._counted[0] != truncate_to_hour(now) or self._needs_recount(*self._counted, now)
+
+    def _needs_recount(self, hour: datetime, counted_at: datetime, now: datetime) -> bool:
+        is_exact = self.changed_at is not None and self.changed_at < counted_at <= now < hour + HOUR
+        return not is_exact and is_recount_due(hour, counted_at, now)
 
     def run_round(self, now: datetime, *, most: int = 12) -> int:
         """Update the hourly statistics and backlog, and return the number of hours processed.
@@ -72,7 +85,7 @@ class HourlyAggregator:
         due = [
             hour
             for hour, at in sorted(known.items(), reverse=True)
-            if is_recount_due(hour, at, now)
+            if self._needs_recount(hour, at, now)
         ]
         done = 0
         for hour in due[:most]:
@@ -81,6 +94,8 @@ class HourlyAggregator:
             done += 1
         while done < most and self._count_next(current_hour, now):
             done += 1
+        counted_at = now if current_hour in due else known.get(current_hour, now)
+        self._counted = (current_hour, counted_at) if done < most else None
         return done
 
     def _count_next(self, current_hour: datetime, now: datetime) -> bool:
