@@ -348,6 +348,7 @@ def _prepare_sqlite(connection: Any, _record: object) -> None:
 def _prepare_sqlite_reader(connection: Any, _record: object) -> None:
     connection.isolation_level = None
     connection.execute("pragma query_only=ON")
+    connection.execute("pragma cache_size=-256")  # KiB; each scan would fill the default of 2 MB
     connection.execute("pragma synchronous=FULL")
 
 

@@ -14,11 +14,14 @@ KEPT_FREE_BYTES: Final = 32 * 1024 * 1024
 
 #: Collections of the middle generation between two full collections. Python's default is 10.
 _FULL_COLLECTION_INTERVAL: Final = 50
+#: Python's default, which the command line raises for its imports.
+DEFAULT_GC_THRESHOLD: Final = 700
 
 _M_TRIM_THRESHOLD: Final = -1
 _M_MMAP_THRESHOLD: Final = -3
 _M_ARENA_MAX: Final = -8
-_DEFAULT_MMAP_THRESHOLD_BYTES: Final = 128 * 1024
+#: Above the size of the buffers that asyncio allocates for each read from a socket.
+_MIN_RELEASED_BUFFER_BYTES: Final = 512 * 1024
 
 
 def keep_freed_buffers() -> None:
@@ -33,17 +36,19 @@ def keep_freed_buffers() -> None:
         mallopt(_M_TRIM_THRESHOLD, KEPT_FREE_BYTES)
 
 
-def release_freed_buffers() -> None:
-    """Keep the GNU C library from holding on to freed memory. Call it before starting threads.
+def release_unused_memory() -> None:
+    """Keep garbage and freed memory from accumulating. Call it before starting threads.
 
-    By default, threads get separate heaps, up to eight for each core, and each heap keeps most of
-    what it has ever needed. The library also stops returning buffers of a size that it has freed
-    once. A process whose tasks move between threads thus grows until each task has used each heap.
+    The GNU C library gives threads separate heaps, up to eight for each core, and each heap keeps
+    most of what it has ever needed. It also stops returning buffers of a size that it has freed
+    once. A process whose tasks move between threads would grow until each task has used each heap.
     """
+    gc.freeze()  # full collections then skip the imported modules, and come sooner
+    gc.set_threshold(DEFAULT_GC_THRESHOLD)
     if platform.libc_ver()[0] == "glibc":
         mallopt = ctypes.CDLL(None).mallopt
         mallopt(_M_ARENA_MAX, 1)
-        mallopt(_M_MMAP_THRESHOLD, _DEFAULT_MMAP_THRESHOLD_BYTES)  # setting it keeps it constant
+        mallopt(_M_MMAP_THRESHOLD, _MIN_RELEASED_BUFFER_BYTES)  # setting it keeps it constant
 
 
 def defer_full_collections() -> None:

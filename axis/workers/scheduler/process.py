@@ -56,7 +56,7 @@ from axis.store.engine import transaction, use_local_commits
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.lock import hold_role_lock
 from axis.store.systems import list_queued_systems
-from axis.workers.memory import release_freed_buffers
+from axis.workers.memory import release_unused_memory
 from axis.workers.process import run_until_signal
 from axis.workers.scheduler.indexing import IndexingJob
 from axis.workers.scheduler.maintenance import OCSP_EVERY_S, MaintenanceJob
@@ -353,6 +353,6 @@ class SchedulerProcess:
 
 def run_scheduler(settings: Settings) -> None:
     """Run the scheduler in this process until SIGTERM or SIGINT."""
-    release_freed_buffers()
+    release_unused_memory()
     clock = SchedulerProcess(open_watched_database(settings), settings, open_sealer(settings))
     run_until_signal(clock.run)

@@ -30,6 +30,7 @@ from axis.operations.alerts.direct import DirectAlerter
 from axis.services.installation.process_failures import describe_exit
 from axis.settings import Settings
 from axis.tracing import stop_tracing
+from axis.workers.memory import DEFAULT_GC_THRESHOLD
 from axis.workers.process import can_fork
 from axis.workers.serve.reporting import (
     REPORT_INTERVAL_S,
@@ -57,8 +58,6 @@ STABLE_UPTIME_S = 10.0
 _RECOVERY_UPTIME_S = 30.0
 #: The exit code of a process that has logged why it cannot work.
 STARTUP_ERROR_EXIT_CODE = 3
-#: Python's default, which the command line raises for its imports.
-_DEFAULT_GC_THRESHOLD = 700
 _PR_SET_PDEATHSIG = 1
 
 
@@ -253,7 +252,7 @@ def _run_forked_process(run: Callable[[], None], name: str) -> None:
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM, 0, 0, 0)
     # Scripts tell workers from the supervisor by this word, which new interpreters show too.
     _set_process_title(f"axis {name} spawn_main")
-    gc.set_threshold(_DEFAULT_GC_THRESHOLD)
+    gc.set_threshold(DEFAULT_GC_THRESHOLD)
     # Otherwise each validation process would import the command line.
     sys.modules["__main__"] = ModuleType("__main__")
     try:
