@@ -33,6 +33,9 @@ _LEDGER_VERSION: Final = (
 _ACTIONS: Final = "select min(at) is not null from admin_act where is_logged is null"
 _ATTACHMENTS: Final = """select (select max(at) from blocked_file),
     (select min(check_due_at) from package_attachment where check_due_at is not null)"""
+_OLDEST: Final = sa.text(
+    "select min(routed_at) from delivery where state in ('held', 'routed', 'fetched', 'parked')"
+).columns(sa.column("routed_at", UtcTimestamp))
 _TIMESTAMP: Final = UtcTimestamp()
 _DELIVERIES: Final = sa.text(
     f"""select exists (select 1 from unjudged_package where cause is null)
@@ -85,15 +88,22 @@ def select_action_work(connection: sa.Connection) -> WorkState:
     return WorkState(bool(_select_row(connection, _ACTIONS)[0]))
 
 
+def has_deliveries_older_than(connection: sa.Connection, at: datetime) -> bool:
+    """Return whether any unfinished delivery was routed before a time."""
+    oldest = connection.scalar(_OLDEST)
+    return oldest is not None and oldest < at
+
+
 def select_ledger_version(connection: sa.Connection) -> object:
     """Return a value that changes when the ledger gets an entry."""
     return _select_row(connection, f"select {_LEDGER_VERSION}")
 
 
 def _select_row(connection: sa.Connection, statement: str) -> tuple[Any, ...]:
-    """Ask the driver directly, which halves the cost. After an error, let SQLAlchemy raise it."""
-    driver: Any = connection.connection.driver_connection
+    """Ask the driver directly, which halves the cost. Use it only outside transactions."""
     try:
-        return tuple(driver.execute(statement).fetchall()[0])
-    except connection.dialect.loaded_dbapi.Error:
+        if (cursor := connection.info.get(statement)) is None:
+            cursor = connection.info[statement] = connection.connection.cursor()
+        return tuple(cursor.execute(statement).fetchall()[0])
+    except connection.dialect.loaded_dbapi.Error:  # SQLAlchemy translates it
         return tuple(connection.exec_driver_sql(statement).one())

@@ -42,6 +42,7 @@ from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory, refresh_directory
 from axis.store.documents import LoadDepth
+from axis.store.due_work import has_deliveries_older_than
 from axis.store.engine import transaction
 from axis.store.routing import list_deliveries_under_revoked_changes, load_routing_facts
 from axis.store.scheduler import (
@@ -271,6 +272,8 @@ class DeliveryScheduler:
             while True:
                 with transaction(self.engine) as connection:
                     before = now - lifetime - min(lifetime, MAX_CLOCK_SKEW)
+                    if not has_deliveries_older_than(connection, before):
+                        break
                     expired = lock_overdue_deliveries(
                         connection, lane, before=before, limit=BATCH_SIZE
                     )

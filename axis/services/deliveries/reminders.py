@@ -33,6 +33,7 @@ from axis.settings import SchedulerSettings
 from axis.store.assignments import OfficeAssignment, list_due_assignments
 from axis.store.deliveries import lock_deliveries
 from axis.store.delivery_changes import save_changes
+from axis.store.due_work import has_deliveries_older_than
 from axis.store.engine import transaction
 from axis.store.reminders import find_reminder_times, lock_deliveries_to_remind, save_reminders
 
@@ -125,11 +126,14 @@ class ReminderSender:
         express = timedelta(minutes=self.settings.late_express_minutes)
         # Deliveries routed after this cannot be late; for the others, working days decide.
         earliest = express if lane is PriorityLane.EXPRESS else timedelta(hours=12)
+        before = now - earliest - extra_delay
         with transaction(self.engine) as connection:
+            if not has_deliveries_older_than(connection, before):
+                return 0
             late = [
                 delivery
                 for delivery in lock_deliveries_to_remind(
-                    connection, kind, lane, before=now - earliest - extra_delay, limit=BATCH_SIZE
+                    connection, kind, lane, before=before, limit=BATCH_SIZE
                 )
                 if compute_delivery_deadline(
                     lane, delivery.routed_at, express=express, days=self.days

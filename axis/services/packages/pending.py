@@ -69,8 +69,7 @@ class PackageResubmitter:
         """
         is_first, published = not self._has_started, 0
         now = self.clock()
-        is_due = any(package.is_due(now) for package in await asyncio.to_thread(self._load_pending))
-        if is_first or is_due or checks_parked:
+        if is_first or checks_parked or await asyncio.to_thread(self._has_due_package, now):
             async with self._open_channel("axis clock: package resubmission") as channel:
                 await self.record_parked(channel)
                 waiting = (await read_queue_counts(channel, INTAKE_QUEUE)).messages
@@ -120,6 +119,8 @@ class PackageResubmitter:
 
     async def publish(self, channel: AnyChannel, packages: Sequence[PendingPackage]) -> int:
         """Republish packages to the intake queue and return how many RabbitMQ confirmed."""
+        if not packages:
+            return 0
         publisher = NoticePublisher(
             channel, window=self.amqp.publish_window, timeout_s=self.amqp.publish_timeout_s
         )
@@ -170,6 +171,9 @@ class PackageResubmitter:
         if last is not None:
             await last.ack(multiple=True)
         self._unreadable = len(unreadable)
+
+    def _has_due_package(self, now: datetime) -> bool:
+        return any(package.is_due(now) for package in self._load_pending())
 
     def _load_pending(self, systems: Collection[str] | None = None) -> list[PendingPackage]:
         with transaction(self.engine) as connection:
