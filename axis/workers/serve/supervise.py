@@ -30,7 +30,7 @@ from axis.operations.alerts.direct import DirectAlerter
 from axis.services.installation.process_failures import describe_exit
 from axis.settings import Settings
 from axis.tracing import stop_tracing
-from axis.workers.memory import DEFAULT_GC_THRESHOLD
+from axis.workers.memory import DEFAULT_GC_THRESHOLD, release_unused_memory
 from axis.workers.process import can_fork
 from axis.workers.serve.reporting import (
     REPORT_INTERVAL_S,
@@ -281,6 +281,8 @@ def _run_child_process(
     """
     parent = multiprocessing.parent_process()
     assert parent is not None  # noqa: S101  a supervisor started us
+    if name == "clock":
+        release_unused_memory()  # each of the threads below would add a heap
 
     def watch() -> None:
         parent.join()
