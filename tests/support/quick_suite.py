@@ -79,6 +79,7 @@ DEMANDING = (
     "envelope/test_filenames.py::test_curl",
     "envelope/test_screening.py::test_splitting",
     "envelope/test_screening.py::test_the_volumes_of_a_split",
+    "operations/backup/test_recovery_key.py::test_the_program_age",
     "operations/setup/test_answers.py::test_a_certificate_that_clients",
     "operations/setup/test_answers.py::test_a_chain_is_reordered",
     "services/accounts/test_os_account.py",
