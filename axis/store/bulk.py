@@ -239,7 +239,7 @@ def prefer_indexes(connection: sa.Connection) -> None:
         )
 
 
-def build_id_filter(
+def build_id_array_filter(
     connection: sa.Connection, column: sa.ColumnElement[Any], ids: Collection[UUID]
 ) -> sa.ColumnElement[bool]:
     """Build an IN condition with a single parameter.

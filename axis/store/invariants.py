@@ -11,7 +11,7 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.store.bulk import build_id_filter, prefer_indexes
+from axis.store.bulk import build_id_array_filter, prefer_indexes
 from axis.store.documents import find_owner_ids
 from axis.store.records import select_record, upsert_record
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -165,7 +165,7 @@ def find_changed_documents(connection: sa.Connection, package_ids: Collection[UU
         return set()
     link, c, target = DOCUMENT_LINK.c, DELIVERY.c, CHANGE_REQUEST.c.target_package_id
     prefer_indexes(connection)
-    is_listed = partial(build_id_filter, connection, ids=package_ids)
+    is_listed = partial(build_id_array_filter, connection, ids=package_ids)
     queries = (
         sa.select(link.document_id).where(is_listed(link.package_id)),
         sa.select(link.document_id).where(is_listed(link.document_id)),

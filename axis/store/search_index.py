@@ -15,7 +15,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.formats.spelling import extract_search_words, list_word_spellings
-from axis.store.bulk import build_id_filter
+from axis.store.bulk import build_id_array_filter
 from axis.store.tables.base import PostgresType
 from axis.store.tables.console import DOCUMENT_SEARCH
 from axis.store.tables.delivery import PACKAGE
@@ -99,7 +99,7 @@ def save_search_index_entries(
         return
     ids = [package.package_id for package in packages]
     connection.execute(
-        sa.delete(DOCUMENT_SEARCH).where(build_id_filter(connection, _C.package_id, ids))
+        sa.delete(DOCUMENT_SEARCH).where(build_id_array_filter(connection, _C.package_id, ids))
     )
     words: sa.ColumnElement[Any] = sa.bindparam("text", type_=sa.Text)
     if connection.dialect.name == "postgresql":

@@ -10,7 +10,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.store.bulk import build_id_filter
+from axis.store.bulk import build_id_array_filter
 from axis.store.records import select_record, upsert_record
 from axis.store.tables.delivery import PACKAGE, SIGNXML_PENDING
 
@@ -60,7 +60,7 @@ def save_check_outcomes(connection: sa.Connection, outcomes: Mapping[UUID, str])
     totals = Counter(select_outcome_totals(connection))
     for outcome in set(outcomes.values()):
         ids = [key for key, value in outcomes.items() if value == outcome]
-        free = sa.select(_C.id).where(build_id_filter(connection, _C.id, ids), _IS_PENDING)
+        free = sa.select(_C.id).where(build_id_array_filter(connection, _C.id, ids), _IS_PENDING)
         free = free.with_for_update(skip_locked=True, key_share=True)
         update = sa.update(PACKAGE).where(_C.id.in_(free)).values(signxml=outcome)
         totals[outcome] += connection.execute(update).rowcount
