@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -31,6 +32,7 @@ def prevent_restart(session: CommandSession) -> Iterator[None]:
 @contextmanager
 def run_as_process(session: CommandSession, process: str) -> Iterator[None]:
     """Validate the settings, wait for the database, and report the failures of a block."""
+    from axis.workers.memory import DEFAULT_GC_THRESHOLD
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.reporting import report_process
     from axis.workers.serve.startup import initialize_process
@@ -39,6 +41,7 @@ def run_as_process(session: CommandSession, process: str) -> Iterator[None]:
     with prevent_restart(session):
         validate_settings(session.settings, session.adapters, process)
     restrict_file_permissions()
+    gc.set_threshold(DEFAULT_GC_THRESHOLD)  # as in the processes of axis serve
     with report_process(session.settings, process):
         initialize_process(session.settings, process)
         yield
