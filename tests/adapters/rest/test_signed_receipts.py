@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 
 from axis.ledger.merkle import verify_consistency
 from axis.ledger.note import parse_verifier_key
 from axis.ledger.receipt import verify_receipt
 from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signature_wait import SignatureWaiter
 from tests.support.documents import G22, H14, document, package
 from tests.support.gateway import EDXML, Gateway
 from tests.support.ledger import NO_TIMER_MS, running_notary
@@ -47,3 +49,21 @@ async def test_receipts_are_signed_on_request_and_prove_a_consistent_log(gateway
     assert (old.size, new.size) == (2, 7)
     path = [base64.b64decode(node) for node in proof["path"]]
     verify_consistency(old.size, new.size, path, old.root, new.root)
+
+
+async def test_the_relay_wakes_the_notary_for_a_sender_that_waits(gateway: Gateway, monkeypatch):
+    """The gateway sends no signal here, and the notary has no timer."""
+    axis, headers = gateway.axis, EDXML | {"prefer": "wait=20, receipts"}
+    if not (key_file := axis.settings.path(axis.settings.notary.key)).exists():
+        create_notary_key(key_file)
+
+    async def submit(number):
+        letter = axis.sign(G22, package(document(number, to=(H14,))))
+        sent = await gateway.of("vpcp").post("/v1/packages", content=letter, headers=headers)
+        return [bool(item["receipt"]) for item in sent.json()["receipts"]["items"]]
+
+    with running_notary(axis.engine, axis.settings, interval_ms=NO_TIMER_MS):
+        assert await submit(1) == [True, True]  # the notary is now listening
+        monkeypatch.setattr(SignatureWaiter, "wait", lambda *_: asyncio.sleep(0.02))
+        monkeypatch.setattr("axis.services.ledger.receipts.wake_notary", lambda _: None)
+        assert await submit(2) == [True, True]
