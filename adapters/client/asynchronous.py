@@ -403,7 +403,7 @@ class AsyncClient:
         Args:
             of: a package that we sent, a delivery that we received, or its confirmation.
             body: the package's bytes, which the receipts must match; not needed for a delivery.
-            wait_s: seconds to wait until every entry has its proof; the notary needs about one.
+            wait_s: seconds to wait until every entry has its proof. The notary signs on request.
 
         Raises:
             AxisError: ``client.no-log-key``: no ``log_key`` was given.
