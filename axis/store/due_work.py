@@ -1,6 +1,6 @@
-"""Find out with one statement whether a task of the scheduler has work.
+"""Find out with one statement whether the notary or a task of the scheduler has work.
 
-These statements run every few seconds on an idle axis, so they are built once and read no history.
+These statements run repeatedly on an idle axis, so they are built once and read no history.
 Each condition includes all rows that the task's own queries would find. States are literals, and
 are listed as in the partial indexes, which would otherwise not be used.
 """
@@ -86,6 +86,11 @@ def select_attachment_work(
 def select_action_work(connection: sa.Connection) -> WorkState:
     """Look for administrative actions that are not in the process log."""
     return WorkState(bool(_select_row(connection, _ACTIONS)[0]))
+
+
+def has_unsequenced_entries(connection: sa.Connection) -> bool:
+    """Return whether the notary has entries to add to the log."""
+    return bool(_select_row(connection, "select min(position) is not null from ledger_inbox")[0])
 
 
 def has_deliveries_older_than(connection: sa.Connection, at: datetime) -> bool:

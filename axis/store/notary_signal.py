@@ -83,7 +83,11 @@ class _NotifySignal:
         self._cursor.execute(f"notify {self._other}")
 
     def wait(self, timeout_s: float) -> bool:
-        return bool(list(self._cursor.connection.notifies(timeout=timeout_s, stop_after=1)))
+        connection = self._cursor.connection
+        if list(connection.notifies(timeout=0)):
+            return True
+        # The driver's own wait would wake the process ten times a second.
+        return timeout_s > 0 and _wait_for_input(connection, timeout_s) and self.wait(0)
 
 
 class _DatagramSignal:
@@ -106,9 +110,7 @@ class _DatagramSignal:
         self._senders.clear()
 
     def wait(self, timeout_s: float) -> bool:
-        poller = select.poll()
-        poller.register(self._socket, select.POLLIN)
-        is_signalled = bool(poller.poll(timeout_s * 1000))
+        is_signalled = _wait_for_input(self._socket, timeout_s)
         with suppress(BlockingIOError):
             for _ in range(_MAX_WAITING_SOCKETS if is_signalled else 0):
                 self._senders.append(self._socket.recvfrom(1)[1] or b"")
@@ -116,3 +118,9 @@ class _DatagramSignal:
 
     def close(self) -> None:
         self._socket.close()
+
+
+def _wait_for_input(channel: Any, timeout_s: float) -> bool:
+    poller = select.poll()
+    poller.register(channel, select.POLLIN)
+    return bool(poller.poll(timeout_s * 1000))

@@ -20,7 +20,7 @@ from axis.outages import note_failure
 from axis.services.installation.process_failures import describe_crash
 from axis.services.ledger.witness_monitor import WitnessMonitor
 from axis.settings import Settings
-from axis.store.ledger import has_inbox_entries
+from axis.store.due_work import has_unsequenced_entries
 from axis.store.lock import RoleLock, hold_role_lock
 from axis.store.notary_signal import open_notary_signal
 from axis.workers.notary.standby import StandbyNotary
@@ -126,11 +126,11 @@ def _run_as_active_notary(
             if is_tick := time.monotonic() >= tick_at:
                 # Check that we still hold the lock and that no witness contradicts the log.
                 witnesses.check()
-                is_due = lock.run_query(has_inbox_entries) or not term.is_published
+                is_due = lock.run_query(has_unsequenced_entries) or not term.is_published
                 is_due |= elapsed() >= idle_until
             else:  # a request that the last round has served must not wait for the limit
                 is_early = time.monotonic() < allowed_at
-                is_due = is_requested and (not is_early or lock.run_query(has_inbox_entries))
+                is_due = is_requested and (not is_early or lock.run_query(has_unsequenced_entries))
             # 4. Keep the limit on checkpoints. Requests that arrive meanwhile share the round.
             if is_due and not stop.wait(allowed_at - time.monotonic()):
                 signal.wait(0)
