@@ -23,7 +23,7 @@ from axis.settings import Settings
 from axis.store.due_work import has_unsequenced_entries
 from axis.store.lock import RoleLock, hold_role_lock
 from axis.store.notary_signal import open_notary_signal
-from axis.workers.notary.standby import StandbyNotary
+from axis.workers.notary.standby import StandbyNotary, claim_tile_folders
 from axis.workers.notary.term import ActiveNotary
 
 _LOG: Final = logging.getLogger(__name__)
@@ -60,7 +60,7 @@ def run_notary(
     while not stop.is_set():
         try:
             try:
-                with hold_role_lock(engine) as lock:
+                with hold_role_lock(engine) as lock, claim_tile_folders(settings, is_active=True):
                     _run_as_active_notary(engine, settings, stop, lock, now, elapsed)
             except NotaryBusyError:
                 # Another notary is active; publish its checkpoints on this machine.
@@ -112,6 +112,7 @@ def _run_as_active_notary(
     # 2. Witnesses and time stamps are handled in a thread, so that their outages delay nothing
     #    here. It starts after the history check, and completes it for unavailable witnesses.
     with (
+        term.publish_on_outage(),
         WitnessMonitor(engine, settings, now, unchecked=term.check_history()) as witnesses,
         open_notary_signal(engine, is_notary=True) as signal,
     ):

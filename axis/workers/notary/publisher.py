@@ -21,7 +21,7 @@ from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
 from axis.ledger.handover import HANDOVER_NAME
 from axis.ledger.merkle import compute_root_hash, hash_leaf
 from axis.ledger.note import NoteSigner, SignedNote, parse_note
-from axis.ledger.tiles import TILE_WIDTH, TileNodes
+from axis.ledger.tiles import TILE_WIDTH, TileNodes, iter_new_tiles
 from axis.services.ledger.tilefolder import TileFolder
 from axis.store.checkpoints import (
     SignedCheckpoint,
@@ -183,6 +183,17 @@ class LogPublisher(MerkleTreeBuilder):
         if publish:
             self._publish(signed.note)
         return added
+
+    def publish_signed(self) -> None:
+        """Publish the last checkpoint without the database, unless the folder has it already."""
+        if self._signed is None or (published := self._folder.read_size()) >= self.size:
+            return
+        self.write_tiles()
+        # The tree may have grown past the checkpoint, whose partial tiles are then narrower.
+        partial = [tile for tile in iter_new_tiles(self.size, published) if tile.width < TILE_WIDTH]
+        self._folder.write((tile, self._folder.read(tile)) for tile in partial)
+        if self._folder.read_size() < self.size:  # a successor may share the folder
+            self._publish(self._signed.note)
 
     def _sign(self) -> KnownCheckpoint:
         checkpoint = Checkpoint(

@@ -7,8 +7,12 @@ was rolled back meanwhile. A standby signs nothing.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 import sqlalchemy as sa
 
+from axis.durable import create_folder
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.handover import is_handover_line
@@ -22,6 +26,25 @@ from axis.store.checkpoints import (
 from axis.store.engine import transaction
 from axis.store.ledger import find_latest_log
 from axis.workers.notary.building import MerkleTreeBuilder
+
+
+@contextmanager
+def claim_tile_folders(settings: Settings, *, is_active: bool) -> Iterator[bool]:
+    """Keep a standby from writing beside an active notary on a shared disk.
+
+    Yield whether the caller may write. An active notary waits for the end of a standby's round,
+    but not for a predecessor, which may be frozen.
+    """
+    import fcntl  # missing on Windows
+
+    create_folder(root := settings.path(settings.notary.tiles))
+    with (root / ".lock").open("a+b") as file:
+        is_free = True
+        try:
+            fcntl.flock(file, fcntl.LOCK_SH if is_active else fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except OSError as error:  # a file system without locks must not stop the ledger
+            is_free = not isinstance(error, BlockingIOError)
+        yield is_free
 
 
 class StandbyNotary:
@@ -43,13 +66,17 @@ class StandbyNotary:
         """
         if not has_signing_key(self._settings):
             return 0
+        with claim_tile_folders(self._settings, is_active=False) as is_free:
+            return self._publish_newest() if is_free else 0
+
+    def _publish_newest(self) -> int:
         with transaction(self._engine) as connection:
             log = find_latest_log(connection)
             signed = find_last_checkpoint(connection, log) if log is not None else None
             whole = select_cosigned_note(connection, signed) if signed else ""
         if log is None or signed is None:
             return 0
-        # 1. Skip what this folder already has: on a shared disk the active notary has written it.
+        # 1. Skip what this folder already has.
         folder, verifier = (
             get_tile_folder(self._settings, log),
             load_ledger_key(self._engine, self._settings, log),

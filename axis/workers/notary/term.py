@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from datetime import datetime
 from typing import Final
 
@@ -33,6 +34,7 @@ from axis.store.checkpoints import (
     select_key_records,
 )
 from axis.store.engine import transaction
+from axis.store.errors import DatabaseUnavailableError
 from axis.store.ledger import (
     SequencingResult,
     claim_notary_role,
@@ -91,6 +93,16 @@ class ActiveNotary:
     def is_published(self) -> bool:
         """Whether the tile folder has everything that was signed."""
         return self._publisher is None or self._publisher[1].is_published
+
+    @contextmanager
+    def publish_on_outage(self) -> Iterator[None]:
+        """Publish the last checkpoint if a block loses the database, which may never return."""
+        try:
+            yield
+        except DatabaseUnavailableError:
+            if self._publisher is not None:
+                self._publisher[1].publish_signed()
+            raise
 
     def run_round(self, *, publish: bool = True) -> int:
         """Order and sign all pending entries, and return how many were added to the log.

@@ -22,6 +22,7 @@ from axis.store import ledger, notary_signal
 from axis.store.checkpoints import list_checkpoints, list_final_checkpoints
 from axis.store.engine import open_read_connection, transaction
 from axis.workers.notary import process
+from axis.workers.notary.standby import StandbyNotary
 from tests.support.ledger import NO_TIMER_MS, running_notary, sealed
 
 ENTRIES = sealed(EntrySealer(b"k" * 32), 60)
@@ -175,3 +176,27 @@ async def test_requests_cannot_exceed_the_rate_of_checkpoints(engine, settings):
             log = await sender.send()
     with open_read_connection(engine) as connection:
         assert len(list_checkpoints(connection, log)) <= 1 + rate * (time.monotonic() - began)
+
+
+async def test_a_standby_leaves_a_shared_folder_to_the_active_notary(engine, settings):
+    """Its older checkpoint could otherwise replace a newer one."""
+    sender, standby = Sender(engine, settings), StandbyNotary(engine, settings)
+    with running_notary(engine, settings, interval_ms=NO_TIMER_MS):
+        await sender.send()
+        folder = get_tile_folder(settings, await sender.send())
+        assert (standby.run_round(), folder.read_size()) == (0, 1)
+
+
+@pytest.mark.parametrize("engine", ["postgresql"], indirect=True)
+async def test_the_end_of_its_session_makes_the_notary_publish(engine, settings, monkeypatch):
+    sender = Sender(engine, settings)
+    monkeypatch.setattr(process, "_STANDBY_RETRY_S", 200)
+    with running_notary(engine, settings, interval_ms=NO_TIMER_MS):
+        await sender.send()
+        folder = get_tile_folder(settings, await sender.send())
+        with open_read_connection(engine) as connection:
+            connection.exec_driver_sql(
+                "select pg_terminate_backend(pid) from pg_stat_activity"
+                " where datname = current_database() and query = 'notify axis_checkpoint_signed'"
+            )
+        await until(lambda: folder.read_size() == 2)
