@@ -32,6 +32,7 @@ from axis.services.ledger.receipts import (
     RecipientReceiptsRequest,
     get_entry_receipt,
 )
+from axis.services.ledger.signature_wait import BRIEF_WAIT_S
 from axis.services.ledger.signing import load_ledger_key
 from axis.services.search.trace.history import load_package_history
 from axis.services.search.trace.timeline import build_timelines
@@ -144,6 +145,13 @@ async def get_receipt(call: RestRequest) -> ApiResponse:
         )
         return str(receipt.proof)
 
+    try:
+        return make_text_response(await installation.in_thread(read))
+    except AxisError as error:
+        if error.code != "ledger.unknown":
+            raise
+    # The entry may only be waiting for the notary.
+    await get_ticket(call.scope).pause(installation.signatures.wait(BRIEF_WAIT_S))
     return make_text_response(await installation.in_thread(read))
 
 

@@ -5,11 +5,14 @@ from __future__ import annotations
 import asyncio
 import base64
 
+import sqlalchemy as sa
+
 from axis.ledger.merkle import verify_consistency
 from axis.ledger.note import parse_verifier_key
 from axis.ledger.receipt import verify_receipt
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.signature_wait import SignatureWaiter
+from axis.store.tables.ledger import LEDGER_INBOX
 from tests.support.documents import G22, H14, document, package
 from tests.support.gateway import EDXML, Gateway
 from tests.support.ledger import NO_TIMER_MS, running_notary
@@ -67,3 +70,18 @@ async def test_the_relay_wakes_the_notary_for_a_sender_that_waits(gateway: Gatew
         monkeypatch.setattr(SignatureWaiter, "wait", lambda *_: asyncio.sleep(0.02))
         monkeypatch.setattr("axis.services.ledger.receipts.wake_notary", lambda _: None)
         assert await submit(2) == [True, True]
+
+
+async def test_a_request_for_one_entry_wakes_the_notary(gateway: Gateway):
+    axis, sender = gateway.axis, gateway.of("vpcp")
+    if not (key_file := axis.settings.path(axis.settings.notary.key)).exists():
+        create_notary_key(key_file)
+    with running_notary(axis.engine, axis.settings, interval_ms=NO_TIMER_MS):
+        for number, prefer in enumerate(("wait=20, receipts", "wait=20"), 1):
+            letter = axis.sign(G22, package(document(number, to=(H14,))))
+            await sender.post("/v1/packages", content=letter, headers=EDXML | {"prefer": prefer})
+        with axis.engine.connect() as connection:
+            entry_id = connection.execute(sa.select(LEDGER_INBOX.c.entry_id)).first().entry_id
+        async with asyncio.timeout(120):
+            while (await sender.get(f"/v1/ledger/entries/{entry_id}/receipt")).status_code != 200:
+                await asyncio.sleep(0.01)
