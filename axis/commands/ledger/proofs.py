@@ -30,7 +30,7 @@ _source_option = click.option(
     "tiles",
     cls=RenamedOption,
     formerly=["--tiles"],
-    help="Folder, ZIP file or URL of the ledger. Default: the local ledger folder.",
+    help="Folder, ZIP file or URL of the ledger. Default: this installation's ledger.",
 )
 
 

@@ -67,7 +67,7 @@ output_folder_option = click.option(
 )
 log_source_option = click.option(
     "--source",
-    help="Folder, ZIP file or URL of the ledger. Default: the local ledger folder.",
+    help="Folder, ZIP file or URL of the ledger. Default: this installation's ledger.",
 )
 
 

@@ -44,6 +44,7 @@ _LEDGER_STOPPED: Final = _INTAKE_STOPPED | {"doctor.witness-late", "notary.cosig
 _CLOCK_WRONG: Final = frozenset(
     {"clock.disagrees"}
     | {"clock.gap", "doctor.clock-differs", "doctor.notary-behind", "doctor.witness-late"}
+    | {"ledger.folder-behind"}
     | {"doctor.backup-overdue", "doctor.system-quiet", "doctor.system-not-fetching"}
     | {"doctor.system-unreached", "doctor.systems-disconnected", "doctor.most-disconnected"}
     | {"doctor.certificate-ends", "doctor.certificate-urgent", "doctor.token-ends"}
@@ -64,7 +65,7 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "doctor.disk-full": _INTAKE_STOPPED
     | {"doctor.process-failed", "doctor.relay-failed", "doctor.notary-behind"}
     | {"body.store-unavailable", "doctor.backup-disk", "doctor.broker-alarm"}
-    | {"doctor.backup-unreachable", "doctor.backup-overdue"},
+    | {"doctor.backup-unreachable", "doctor.backup-overdue", "ledger.folder-behind"},
     "doctor.backup-unreachable": frozenset(
         {"doctor.backup-disk", "doctor.backup-overdue", "doctor.slot-behind"}
         | {"doctor.commits-blocked"}

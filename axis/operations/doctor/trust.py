@@ -27,11 +27,16 @@ from axis.services.certificates.trust_source import TrustSource
 from axis.services.installation.process_failures import list_failures
 from axis.services.ledger.cosigning import parse_witness
 from axis.services.ledger.rollback import find_rollback
+from axis.services.ledger.signing import get_tile_folder
 from axis.services.ledger.witness_monitor import require_cosignatures
 from axis.services.peers.link_status import POLICY_NOTICE
 from axis.services.recovery.items import iter_lost_content, list_items
 from axis.store.access import select_tokens
-from axis.store.checkpoints import find_cosigned_size, find_first_checkpoint_above
+from axis.store.checkpoints import (
+    find_cosigned_size,
+    find_first_checkpoint_above,
+    find_last_checkpoint,
+)
 from axis.store.checks import select_notary_backlog
 from axis.store.engine import transaction
 from axis.store.ledger import find_latest_log
@@ -324,12 +329,28 @@ def check_notary(context: CheckContext, findings: CheckFindings) -> None:
         return
     if not is_role_lock_held(context.engine, "notary"):
         findings.add(AxisError("doctor.process-away", process="notary"))
+    else:
+        _check_tile_folder(context, findings)
     if behind.oldest is not None:
         waited = (context.now() - behind.oldest).total_seconds()
         if waited > context.settings.doctor.notary_s:
             findings.add(
                 AxisError("doctor.notary-behind", count=behind.entries, seconds=int(waited))
             )
+
+
+def _check_tile_folder(context: CheckContext, findings: CheckFindings) -> None:
+    """Check that this machine publishes the signed checkpoints in time, if it publishes any."""
+    with transaction(context.engine) as connection:
+        log = find_latest_log(connection) or 0
+        size = (folder := get_tile_folder(context.settings, log)).read_size()
+        oldest = find_first_checkpoint_above(connection, log, size) if size else None
+        last = find_last_checkpoint(connection, log) if oldest else None
+    limit = timedelta(seconds=context.settings.doctor.notary_s)
+    if oldest and last and context.now() - oldest.signed_at > limit:
+        findings.add(
+            AxisError("ledger.folder-behind", path=str(folder.path), count=last.size - size)
+        )
 
 
 def check_recovery(context: CheckContext, findings: CheckFindings) -> None:

@@ -6,6 +6,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.errors import AxisError
 from axis.ledger.merkle import build_tree_levels, hash_leaf
 from axis.ledger.tiles import TILE_HEIGHT, TILE_WIDTH, LedgerTile, encode_bundle, split_tile
 from axis.services.ledger.signing import get_tile_folder
@@ -33,11 +34,19 @@ class LogTiles:
         self._folder = folder
 
     def read_checkpoint(self) -> str | None:
-        """Return the newest checkpoint whose tiles can be read, or None if none is published."""
+        """Return the newest checkpoint, or None if none is published.
+
+        Raises:
+            AxisError: ``ledger.folder-behind``: an old checkpoint would look like a rollback.
+        """
         if published := self._folder.read_size():
             with open_read_connection(self._engine) as connection:
                 last = find_last_checkpoint(connection, self._log)
-                if last and 0 < last.size - published <= MAX_UNPUBLISHED_ENTRIES:
+                if last and (count := last.size - published) > 0:
+                    if count > MAX_UNPUBLISHED_ENTRIES:
+                        raise AxisError(
+                            "ledger.folder-behind", path=str(self._folder.path), count=count
+                        )
                     return select_cosigned_note(connection, last)
         return self._folder.read_checkpoint()
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from uuid import uuid4
@@ -38,6 +39,7 @@ from axis.trust.access.values import CredentialValidity, StoredToken
 from axis.trust.pki import write_crls
 from axis.trust.values import SignaturePolicy
 from axis.workers.notary.process import sequence_pending_entries
+from axis.workers.notary.term import ActiveNotary
 from tests.operations.doctor.conftest import answer_of, codes, now
 from tests.support.commands import call
 from tests.support.installation import Installation
@@ -314,6 +316,14 @@ def test_a_missing_or_late_notary_and_late_witnesses_are_found(
         assert answer.facts["unsigned"] == 5
     sequence_pending_entries(axis.engine, settings)
     with hold_role_lock(axis.engine):
+        assert codes(settings, "notary", now=soon) == []
+        with transaction(axis.engine) as connection:
+            ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 7)[5:])
+        notary = ActiveNotary(axis.engine, settings, holder="test", now=now, elapsed=time.monotonic)
+        notary.run_round(publish=False)
+        assert codes(settings, "notary") == []
+        assert codes(settings, "notary", now=soon) == ["ledger.folder-behind"]
+        notary.run_round()
         assert codes(settings, "notary", now=soon) == []
 
     key = VerifierKey(name="w.example", kind=COSIGNATURE, public=b"w" * 32)

@@ -24,7 +24,8 @@ from axis.services.ledger.verification import verify_log
 from axis.settings import Settings
 from axis.store import ledger
 from axis.store.engine import transaction
-from axis.workers.notary import building
+from axis.store.errors import DatabaseUnavailableError
+from axis.workers.notary import building, publisher
 from axis.workers.notary.term import ActiveNotary
 from tests.support.ledger import sealed
 from tests.support.witness import AT, SIGNER, Served
@@ -112,7 +113,9 @@ def test_verification_covers_unpublished_entries_and_still_finds_a_missing_tile(
 def test_a_folder_that_is_too_far_behind_is_not_completed(engine, settings, monkeypatch):
     monkeypatch.setattr(log_tiles, "MAX_UNPUBLISHED_ENTRIES", 299)
     tiles = open_log_tiles(engine, settings, LOG)
-    assert tiles.read_checkpoint().split("\n")[1] == "300"
+    with pytest.raises(AxisError) as refused:
+        tiles.read_checkpoint()
+    assert (refused.value.code, refused.value.facts["count"]) == ("ledger.folder-behind", 300)
     with pytest.raises(AxisError) as refused:
         tiles.read(LedgerTile(0, 2, 88))
     assert refused.value.code == "ledger.tile-missing"
@@ -164,3 +167,23 @@ def test_a_witness_cosigns_checkpoints_that_are_never_published(engine, settings
                 == 1
             )
     assert get_tile_folder(settings, LOG).read_size() == 10
+
+
+@pytest.mark.parametrize("unsigned", [0, 3, 300])
+def test_a_notary_that_loses_the_database_publishes_what_it_has_signed(
+    engine, settings, monkeypatch, unsigned
+):
+    def lose_database(*_):
+        raise DatabaseUnavailableError(reason="stopped")
+
+    notary, folder = take_over(engine, settings), get_tile_folder(settings, LOG)
+    sign(engine, notary, 0, 300, publish=True)
+    sign(engine, notary, 300, 600, publish=False)
+    monkeypatch.setattr(publisher, "transaction", lose_database)
+    with pytest.raises(DatabaseUnavailableError), notary.publish_on_outage():
+        sign(engine, notary, 600, 600 + unsigned, publish=True)
+    assert folder.read_size() == 600
+    for tile in iter_new_tiles(600):
+        full = tile._replace(width=256)
+        found = tile if (folder.path / tile.path).exists() else full
+        assert (folder.path / found.path).read_bytes() == compute_tile(found)
