@@ -358,8 +358,8 @@ ALL_CHECKS: Final = (
         look=trust.check_notary,
         en="the notary is running and signs new ledger entries promptly",
         vi="tiến trình ký sổ cái đang chạy và ký kịp thời các bản ghi mới",
-        why_en="an event can be repudiated until its ledger entry is signed",
-        why_vi="bản ghi chưa được ký thì chưa có giá trị chống chối bỏ",
+        why_en="an event can be repudiated until its ledger entry is signed and published",
+        why_vi="bản ghi chưa được ký và công bố thì chưa có giá trị chống chối bỏ",
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(

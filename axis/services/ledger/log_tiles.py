@@ -42,11 +42,8 @@ class LogTiles:
         if published := self._folder.read_size():
             with open_read_connection(self._engine) as connection:
                 last = find_last_checkpoint(connection, self._log)
-                if last and (count := last.size - published) > 0:
-                    if count > MAX_UNPUBLISHED_ENTRIES:
-                        raise AxisError(
-                            "ledger.folder-behind", path=str(self._folder.path), count=count
-                        )
+                if last and last.size > published:
+                    require_recent_folder(self._folder, last.size)
                     return select_cosigned_note(connection, last)
         return self._folder.read_checkpoint()
 
@@ -54,11 +51,13 @@ class LogTiles:
         """Return the content of a tile.
 
         Raises:
-            AxisError: ``ledger.tile-missing``: the folder is damaged or too far behind.
+            AxisError: ``ledger.tile-missing``: the folder is damaged or empty.
+            AxisError: ``ledger.folder-behind``: the folder is too far behind.
             DatabaseUnavailableError: the database cannot be reached.
         """
         shift, first = TILE_HEIGHT * (tile.level or 0), tile.number * TILE_WIDTH
         published, stop = self._folder.read_size(), first + tile.width
+        require_recent_folder(self._folder, stop << shift)
         if not 0 < (stop << shift) - published <= MAX_UNPUBLISHED_ENTRIES:
             return self._folder.read(tile)
         start = max(first, published >> shift)
@@ -73,6 +72,13 @@ class LogTiles:
         if tile.level is None:
             return known + encode_bundle(leaves)
         return known + b"".join(map(hash_leaf, leaves))
+
+
+def require_recent_folder(folder: TileFolder, size: int) -> None:
+    """Raise ``ledger.folder-behind`` if a published log cannot be completed up to a size."""
+    published = folder.read_size()
+    if published and size - published > MAX_UNPUBLISHED_ENTRIES:
+        raise AxisError("ledger.folder-behind", path=str(folder.path), count=size - published)
 
 
 def open_log_tiles(engine: sa.Engine, settings: Settings, log: int) -> LogTiles:

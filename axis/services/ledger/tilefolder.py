@@ -18,6 +18,7 @@ from axis.ledger.merkle import HASH_BYTES
 from axis.ledger.tiles import TILE_WIDTH, LedgerTile
 
 _CHECKPOINT_FILE: Final = "checkpoint"
+_MAX_WRITE_ATTEMPTS: Final = 5
 
 
 class TileFolder:
@@ -98,6 +99,23 @@ class TileFolder:
     def write_checkpoint(self, note: str) -> None:
         """Publish a checkpoint whose tiles have already been written."""
         write_durably(self.path / _CHECKPOINT_FILE, note.encode())
+
+    def advance_checkpoint(self, note: str) -> None:
+        """Publish a checkpoint unless a larger one is published, even by a concurrent writer.
+
+        Each writer deletes the temporary files of the others before it compares the sizes. A writer
+        that was frozen after its own comparison then fails to rename its file, and compares again.
+        """
+        size = int(note.split("\n")[1])
+        for _ in range(_MAX_WRITE_ATTEMPTS):
+            if self.read_size() > size or self.read_checkpoint() == note:
+                return
+            with suppress(FileNotFoundError), open_durably(self.path / _CHECKPOINT_FILE) as file:
+                file.write(note.encode())
+                for other in set(self.path.glob(f".{_CHECKPOINT_FILE}.*.part")) - {Path(file.name)}:
+                    other.unlink(missing_ok=True)
+                if self.read_size() > size:
+                    Path(file.name).unlink()
 
 
 def derive_partial_tile(tile: LedgerTile, full: bytes) -> bytes:

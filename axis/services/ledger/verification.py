@@ -26,7 +26,7 @@ from axis.ledger.note import VerifierKey, parse_exact_note
 from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, check_ledger_rows
 from axis.ledger.tiles import TILE_WIDTH, TileReader
 from axis.services.ledger.bodycheck import find_damaged_bodies
-from axis.services.ledger.log_tiles import LogTiles
+from axis.services.ledger.log_tiles import LogTiles, require_recent_folder
 from axis.services.ledger.stops import find_first_open_log
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
@@ -104,6 +104,7 @@ def verify_log(
     Raises:
         AxisError: ``ledger.no-checkpoint``: the log has no checkpoint.
         AxisError: ``ledger.note-signature``: the newest checkpoint is not signed by ``key``.
+        AxisError: ``ledger.folder-behind``: the folder lacks too many of the newest entries.
         DatabaseUnavailableError: the database cannot be reached.
     """
     # 1. Choose the larger of the recorded and the published checkpoint.
@@ -125,6 +126,7 @@ def verify_log(
         key = key.for_note(notes[0])
     signed = [verify_checkpoint(parse_exact_note(note), key).checkpoint for note in notes]
     newest = max(signed, key=lambda checkpoint: checkpoint.size)
+    require_recent_folder(folder, newest.size)
     result = LogVerificationResult(checkpoint=newest, entries=newest.size)
     # 2. Check the rows, segment by segment.
     task = LogVerificationTask(

@@ -161,7 +161,7 @@ class LogPublisher(MerkleTreeBuilder):
             with transaction(self._engine) as connection:
                 last = self._to_record(self._signed, self._signed_at or check_clock())
                 note = select_cosigned_note(connection, last)
-            self._publish(note)
+            self._folder.advance_checkpoint(note)
             return 0
         if not self._tree.size:
             return 0
@@ -181,7 +181,7 @@ class LogPublisher(MerkleTreeBuilder):
         # 5. Publish it. After a crash before that, the next notary writes the missing tiles from
         #    the database, once they have given the signed root.
         if publish:
-            self._publish(signed.note)
+            self._folder.advance_checkpoint(signed.note)
         return added
 
     def publish_signed(self) -> None:
@@ -192,8 +192,7 @@ class LogPublisher(MerkleTreeBuilder):
         # The tree may have grown past the checkpoint, whose partial tiles are then narrower.
         partial = [tile for tile in iter_new_tiles(self.size, published) if tile.width < TILE_WIDTH]
         self._folder.write((tile, self._folder.read(tile)) for tile in partial)
-        if self._folder.read_size() < self.size:  # a successor may share the folder
-            self._publish(self._signed.note)
+        self._folder.advance_checkpoint(self._signed.note)
 
     def _sign(self) -> KnownCheckpoint:
         checkpoint = Checkpoint(
@@ -201,10 +200,6 @@ class LogPublisher(MerkleTreeBuilder):
         )
         note = self._signer.sign_note(str(checkpoint))
         return KnownCheckpoint(checkpoint.size, checkpoint.root, note, str(self._memory))
-
-    def _publish(self, note: str) -> None:
-        if self._folder.read_checkpoint() != note:
-            self._folder.write_checkpoint(note)
 
     def _record(self, connection: sa.Connection, signed: KnownCheckpoint, now: datetime) -> None:
         insert_checkpoint(connection, self._to_record(signed, now))

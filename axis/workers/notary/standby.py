@@ -7,8 +7,10 @@ was rolled back meanwhile. A standby signs nothing.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Final
 
 import sqlalchemy as sa
 
@@ -27,24 +29,32 @@ from axis.store.engine import transaction
 from axis.store.ledger import find_latest_log
 from axis.workers.notary.building import MerkleTreeBuilder
 
+_MAX_CLAIM_WAIT_S: Final = 2.0
+
 
 @contextmanager
 def claim_tile_folders(settings: Settings, *, is_active: bool) -> Iterator[bool]:
     """Keep a standby from writing beside an active notary on a shared disk.
 
-    Yield whether the caller may write. An active notary waits for the end of a standby's round,
-    but not for a predecessor, which may be frozen.
+    Yield whether the claim has succeeded. An active notary waits only briefly for a standby's
+    round, and not at all for a predecessor, because either may be frozen.
     """
     import fcntl  # missing on Windows
 
     create_folder(root := settings.path(settings.notary.tiles))
     with (root / ".lock").open("a+b") as file:
-        is_free = True
-        try:
-            fcntl.flock(file, fcntl.LOCK_SH if is_active else fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except OSError as error:  # a file system without locks must not stop the ledger
-            is_free = not isinstance(error, BlockingIOError)
-        yield is_free
+
+        def try_lock() -> bool:
+            try:
+                fcntl.flock(file, (fcntl.LOCK_SH if is_active else fcntl.LOCK_EX) | fcntl.LOCK_NB)
+            except OSError as error:  # a file system without locks must not stop the ledger
+                return not isinstance(error, BlockingIOError)
+            return True
+
+        until = time.monotonic() + (_MAX_CLAIM_WAIT_S if is_active else 0)
+        while not (is_claimed := try_lock()) and time.monotonic() < until:
+            time.sleep(0.05)
+        yield is_claimed
 
 
 class StandbyNotary:
@@ -66,8 +76,8 @@ class StandbyNotary:
         """
         if not has_signing_key(self._settings):
             return 0
-        with claim_tile_folders(self._settings, is_active=False) as is_free:
-            return self._publish_newest() if is_free else 0
+        with claim_tile_folders(self._settings, is_active=False) as is_claimed:
+            return self._publish_newest() if is_claimed else 0
 
     def _publish_newest(self) -> int:
         with transaction(self._engine) as connection:
@@ -97,7 +107,7 @@ class StandbyNotary:
         if builder.root != signed.root:
             raise AxisError("notary.rewritten", size=signed.size, where="database")
         # 3. Write the checkpoint. From here on, this machine detects if a later one contradicts it.
-        folder.write_checkpoint(whole)
+        folder.advance_checkpoint(whole)
         if _count_handovers(whole) != _count_handovers(note or ""):
             publish_closed_logs(self._engine, self._settings, log)
         return signed.size - before

@@ -22,7 +22,7 @@ from axis.store import ledger, notary_signal
 from axis.store.checkpoints import list_checkpoints, list_final_checkpoints
 from axis.store.engine import open_read_connection, transaction
 from axis.workers.notary import process
-from axis.workers.notary.standby import StandbyNotary
+from axis.workers.notary.standby import StandbyNotary, claim_tile_folders
 from tests.support.ledger import NO_TIMER_MS, running_notary, sealed
 
 ENTRIES = sealed(EntrySealer(b"k" * 32), 60)
@@ -200,3 +200,9 @@ async def test_the_end_of_its_session_makes_the_notary_publish(engine, settings,
                 " where datname = current_database() and query = 'notify axis_checkpoint_signed'"
             )
         await until(lambda: folder.read_size() == 2)
+
+
+@pytest.mark.parametrize("engine", ["sqlite"], indirect=True)
+async def test_a_frozen_standby_only_delays_a_takeover(engine, settings):
+    with claim_tile_folders(settings, is_active=False), running_notary(engine, settings):
+        await Sender(engine, settings).send()

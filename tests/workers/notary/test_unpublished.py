@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
+from axis import durable
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.tiles import LedgerTile, iter_new_tiles
@@ -20,6 +21,7 @@ from axis.services.ledger import log_tiles
 from axis.services.ledger.cosigning import WitnessAddress, collect_cosignatures
 from axis.services.ledger.log_tiles import open_log_tiles
 from axis.services.ledger.signing import get_tile_folder, load_log_signer
+from axis.services.ledger.tilefolder import TileFolder
 from axis.services.ledger.verification import verify_log
 from axis.settings import Settings
 from axis.store import ledger
@@ -113,12 +115,14 @@ def test_verification_covers_unpublished_entries_and_still_finds_a_missing_tile(
 def test_a_folder_that_is_too_far_behind_is_not_completed(engine, settings, monkeypatch):
     monkeypatch.setattr(log_tiles, "MAX_UNPUBLISHED_ENTRIES", 299)
     tiles = open_log_tiles(engine, settings, LOG)
-    with pytest.raises(AxisError) as refused:
-        tiles.read_checkpoint()
-    assert (refused.value.code, refused.value.facts["count"]) == ("ledger.folder-behind", 300)
-    with pytest.raises(AxisError) as refused:
-        tiles.read(LedgerTile(0, 2, 88))
-    assert refused.value.code == "ledger.tile-missing"
+    for read in (
+        tiles.read_checkpoint,
+        lambda: tiles.read(LedgerTile(0, 2, 88)),
+        lambda: verify(engine, settings),
+    ):
+        with pytest.raises(AxisError) as refused:
+            read()
+        assert (refused.value.code, refused.value.facts["count"]) == ("ledger.folder-behind", 300)
 
 
 @pytest.mark.usefixtures("behind")
@@ -187,3 +191,18 @@ def test_a_notary_that_loses_the_database_publishes_what_it_has_signed(
         full = tile._replace(width=256)
         found = tile if (folder.path / tile.path).exists() else full
         assert (folder.path / found.path).read_bytes() == compute_tile(found)
+
+
+@pytest.mark.parametrize("step", ["create_folder", "rename_patiently"])
+@pytest.mark.parametrize(("paused", "other"), [(5, 9), (9, 5)])
+def test_the_larger_of_two_concurrent_checkpoints_stays(tmp_path, monkeypatch, step, paused, other):
+    folder, real = TileFolder(tmp_path), getattr(durable, step)
+
+    def let_other_write(*args):
+        monkeypatch.setattr(durable, step, real)
+        folder.advance_checkpoint(f"log\n{other}\nroot\n")
+        real(*args)
+
+    monkeypatch.setattr(durable, step, let_other_write)
+    folder.advance_checkpoint(f"log\n{paused}\nroot\n")
+    assert (folder.read_size(), len(list(tmp_path.iterdir()))) == (9, 1)
