@@ -107,11 +107,16 @@ POINTS = {
     ),
     "notary: recorded, not shown": (
         "notary",
-        "axis.workers.notary.publisher",
-        "LogPublisher._publish",
+        "axis.services.ledger.tilefolder",
+        "TileFolder.advance_checkpoint",
         "before",
     ),
-    "notary: shown": ("notary", "axis.workers.notary.publisher", "LogPublisher._publish", "after"),
+    "notary: shown": (
+        "notary",
+        "axis.services.ledger.tilefolder",
+        "TileFolder.advance_checkpoint",
+        "after",
+    ),
     "gateway: read, not stored": (
         "gateway",
         "axis.store.bodies.disk",
