@@ -89,7 +89,7 @@ def select_action_work(connection: sa.Connection) -> WorkState:
 
 
 def has_unsequenced_entries(connection: sa.Connection) -> bool:
-    """Return whether the notary has entries to add to the log."""
+    """Return whether the inbox has entries. In a transaction, use ``has_inbox_entries``."""
     return bool(_select_row(connection, "select min(position) is not null from ledger_inbox")[0])
 
 

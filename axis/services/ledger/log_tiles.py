@@ -57,8 +57,9 @@ class LogTiles:
         """
         shift, first = TILE_HEIGHT * (tile.level or 0), tile.number * TILE_WIDTH
         published, stop = self._folder.read_size(), first + tile.width
-        require_recent_folder(self._folder, stop << shift)
-        if not 0 < (stop << shift) - published <= MAX_UNPUBLISHED_ENTRIES:
+        if (missing := (stop << shift) - published) > MAX_UNPUBLISHED_ENTRIES:
+            require_recent_folder(self._folder, stop << shift)
+        if not 0 < missing <= MAX_UNPUBLISHED_ENTRIES:
             return self._folder.read(tile)
         start = max(first, published >> shift)
         known = self._folder.read(tile._replace(width=start - first)) if start > first else b""

@@ -105,6 +105,7 @@ class TileFolder:
 
         Each writer deletes the temporary files of the others before it compares the sizes. A writer
         that was frozen after its own comparison then fails to rename its file, and compares again.
+        A writer that loses every attempt leaves the checkpoint to its next round.
         """
         size = int(note.split("\n")[1])
         for _ in range(_MAX_WRITE_ATTEMPTS):
