@@ -1,12 +1,14 @@
 #!/bin/sh
-# Builds the packages of the client libraries: all five, or only those that are named.
+# Builds the packages of the client libraries that are named. Without names, it builds every client
+# whose programs are installed, and names the others.
 # It installs nothing, and needs these programs (Debian's packages are in parentheses):
 #   python      Python 3.11 with pip (python3-pip); set PYTHON to choose the interpreter
 #   java        javac and mvn (default-jdk-headless, maven)
 #   javascript  npm (npm)
 #   php         composer (composer)
 #   dotnet      the .NET SDK 8 or newer, which Debian does not have
-# pip and Maven download their build plugins. The exit code is 3 if a program is missing.
+# pip and Maven download their build plugins. The exit code is 3 if a named client, or every
+# client, lacks a program.
 set -eu
 usage() {
     echo "usage: $0 OUTPUT_FOLDER [python] [java] [javascript] [php] [dotnet]" >&2
@@ -15,16 +17,18 @@ usage() {
 case ${1:-} in "" | -*) usage ;; esac
 output=$1
 shift
+named=$#
 [ $# -gt 0 ] || set -- python java javascript php dotnet
 python=$(command -v "${PYTHON:-python3}") || python=false
 case $python in [!/]*/*) python=$PWD/$python ;; esac
 
-is_ready=true
 missing() {
-    echo "The $client client needs $1. $2, or name only the other clients: $0 OUTPUT_FOLDER CLIENT..." >&2
-    is_ready=false
+    [ "$named" != 0 ] || printf 'Left out: ' >&2
+    echo "The $client client needs $1. $2." >&2
+    return 1
 }
 for client; do
+    shift
     case $client in
     python) "$python" -m pip --version || missing pip "Run apt-get install python3-pip" ;;
     java) command -v javac && command -v mvn || missing "a JDK and Maven" "Run apt-get install default-jdk-headless maven" ;;
@@ -33,9 +37,9 @@ for client; do
     dotnet) dotnet --list-sdks 2>/dev/null | grep -E '^([89]|[1-9][0-9])\.' ||
         missing "the .NET SDK 8 or newer" "Install it from https://dotnet.microsoft.com/download and add it to PATH" ;;
     *) usage ;;
-    esac >/dev/null
+    esac >/dev/null && set -- "$@" "$client"
 done
-$is_ready || exit 3
+[ $# -gt 0 ] && [ $# -ge "$named" ] || exit 3
 
 # The tools work on a copy, so that they leave nothing in the source tree.
 mkdir -p "$output"

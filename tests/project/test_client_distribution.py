@@ -3,6 +3,7 @@
 import os
 import re
 import runpy
+import shutil
 import subprocess
 import sys
 import sysconfig
@@ -113,3 +114,23 @@ def test_the_build_stops_before_it_writes_anything_if_programs_are_missing(tmp_p
     for client in ("python", "java", "javascript", "php", "dotnet"):
         assert f" {client} " in done.stderr
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.system
+def test_the_build_leaves_out_and_names_the_clients_whose_programs_are_missing(tmp_path):
+    for program in ("cp", "dirname", "grep", "ls", "mkdir", "mktemp", "rm", "sed"):
+        (tmp_path / program).symlink_to(shutil.which(program))
+    packages = tmp_path / "packages"
+
+    def build(*clients):
+        argv = [CHECKOUT / "deploy/dist/clients.sh", packages, *clients]
+        env = os.environ | {"PATH": str(tmp_path), "PYTHON": sys.executable}
+        return subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
+
+    assert build("python", "dotnet").returncode == 3
+    assert not packages.exists()
+    done = build()
+    assert done.returncode == 0, done.stderr
+    assert [file.suffix for file in packages.iterdir()] == [".whl"]
+    omitted = re.findall(r"(?m)^Left out: The (\w+)", done.stderr)
+    assert omitted == ["java", "javascript", "php", "dotnet"]
