@@ -23,7 +23,7 @@ from adapters.agent.enrollment import (
 )
 from adapters.agent.folders import write_file_atomically
 from adapters.agent.pending_enrollment import ChosenTokenKey, find_chosen_token, parse_bundle
-from adapters.agent.run import OfficeAgent
+from adapters.agent.services import AgentServices
 from adapters.agent.settings import (
     AgentSettings,
     find_token_login,
@@ -46,7 +46,7 @@ def get_previous_key_file(agent: AgentContext) -> Path:
 
 
 def switch_to_token(
-    agent: OfficeAgent, choice: ChosenTokenKey, bundle: UploadedFile | None
+    agent: AgentServices, choice: ChosenTokenKey, bundle: UploadedFile | None
 ) -> None:
     """Sign with a discovered token from now on. After an error, the current key stays in use.
 
@@ -68,14 +68,14 @@ def switch_to_token(
     _change_key(agent, changes)
 
 
-def _change_key(agent: OfficeAgent, changes: dict[str, Any]) -> None:
+def _change_key(agent: AgentServices, changes: dict[str, Any]) -> None:
     current = {name: getattr(agent.settings, name) for name in _KEY_SETTINGS}
     if current | changes != current:
         write_file_atomically(get_previous_key_file(agent), msgspec.json.encode(current))
         agent.change_settings(**changes)
 
 
-def return_to_previous_key(agent: OfficeAgent) -> None:
+def return_to_previous_key(agent: AgentServices) -> None:
     """Undo the latest change of the key, if there was one. This can be undone in turn.
 
     Raises:

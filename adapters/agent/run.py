@@ -10,34 +10,21 @@ from concurrent import futures
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import IO, Any, Final
+from typing import IO, Final
 
-import msgspec
-
-from adapters.agent.catch_up import PENDING_KEY, catch_up
-from adapters.agent.connection import ConnectionMonitor
-from adapters.agent.context import AgentContext
 from adapters.agent.daily_backup import back_up_if_due
 from adapters.agent.folders import AgentFolders
-from adapters.agent.log_file import describe_error, keep_log
-from adapters.agent.offices import CACHE_FILE_NAME, OfficeDirectoryCache
-from adapters.agent.receiving import InboxReceiver
+from adapters.agent.log_file import keep_log
 from adapters.agent.register_backfill import backfill_registers, backfill_weaknesses
-from adapters.agent.renewal import renew_credentials
 from adapters.agent.retry import compute_retry_time
-from adapters.agent.sending import OutboxSender
-from adapters.agent.settings import SETTINGS_FILE_NAME, load_agent_settings, write_agent_settings
-from adapters.agent.spool import AgentSpool
-from adapters.agent.tracking import DeliveryTracker
+from adapters.agent.services import AgentServices, log_errors
+from adapters.agent.settings import SETTINGS_FILE_NAME, load_agent_settings
 from adapters.agent.trust_refresh import refresh_own_trust
-from adapters.client import Client
-from adapters.client.errors import UnreachableError
 from axis.background import BackgroundCall
 from axis.durable import create_folder
 from axis.errors import AxisError
 from axis.formats.forms import resolve_saved_path
 from axis.sections import LogSettings
-from axis.services.certificates.crl_download import download_crls
 from axis.workers.process import restrict_file_permissions
 from axis.workers.serve.logs import configure_logging
 
@@ -49,108 +36,8 @@ _WATCHED_TRACK_S: Final = 3.0
 _STOP_GRACE_S: Final = 3.0
 
 
-class OfficeAgent(AgentContext):
+class OfficeAgent(AgentServices):
     """The agent that sends and receives one office's documents in worker threads."""
-
-    _renewals = 0  #: clients created before the last renewal or change of settings are outdated
-    _renewal_awaits_pin = False
-
-    def __init__(self, home: Path, *, listen: str | None = None) -> None:
-        """Load the settings; see :class:`adapters.agent.context.AgentContext`."""
-        super().__init__(home, listen=listen)
-        self.connection = ConnectionMonitor()
-        self.directory = OfficeDirectoryCache(
-            self.places.state / CACHE_FILE_NAME, fresh_s=self.settings.vxp.offices_s
-        )
-        #: The web mailbox sets this while a clerk looks at outgoing documents.
-        self.tracking_requested = threading.Event()
-        self._catch_up_lock = threading.Lock()
-        self._settings_lock = threading.Lock()
-
-    def change_settings(self, **changes: Any) -> None:
-        """Save other values for the proxy or the credentials, and use them from the next request.
-
-        Raises:
-            AxisError: a new value or the settings file is invalid, or it cannot be written.
-        """
-        with self._settings_lock:
-            try:
-                write_agent_settings(self.places.home, msgspec.to_builtins(changes))
-            except OSError as error:
-                home = str(self.places.home)
-                raise AxisError(
-                    "agent.folder-unusable", path=home, reason=error.strerror
-                ) from error
-            self.settings = msgspec.structs.replace(self.settings, **changes)
-            if "pkcs11" in changes:
-                vars(self).pop("signer", None)
-                vars(self).pop("token_login", None)
-            self._renewals += 1
-        log.info("changed the settings", extra={"task": " ".join(changes)})
-        with self.open_spool() as spool:
-            spool.retry_now()
-
-    @contextmanager
-    def open_sender(self) -> Iterator[OutboxSender]:
-        """Yield an outbox sender with its own spool connection and client."""
-        with self.open_spool() as spool, self.create_client(spool) as client:
-            self._catch_up(spool, client)
-            yield OutboxSender(self.settings, self.places, spool, client, lambda: self.signer)
-
-    @contextmanager
-    def open_receiver(self) -> Iterator[InboxReceiver]:
-        """Yield an inbox receiver with its own spool connection and client."""
-        with self.open_spool() as spool, self.create_client(spool) as client:
-            self._catch_up(spool, client)
-            yield InboxReceiver(
-                self.settings,
-                self.places,
-                spool,
-                client,
-                lambda: self.signer,
-                offers=self.listening is not None,
-            )
-
-    @contextmanager
-    def open_tracker(self) -> Iterator[DeliveryTracker]:
-        """Yield a new delivery tracker."""
-        with self.open_spool() as spool, self.create_client(spool) as client:
-            yield DeliveryTracker(self.settings, self.places, spool, client)
-
-    def _catch_up(self, spool: AgentSpool, client: Client) -> None:
-        """Finish a restore, and file the recovered documents before their statuses arrive."""
-        with self._catch_up_lock:
-            if spool.get_value(PENDING_KEY):
-                catch_up(spool, self.places, client)
-                OutboxSender(
-                    self.settings, self.places, spool, client, lambda: self.signer
-                ).process_due_jobs()
-
-    def fetch_revocation_lists(self) -> None:
-        """Download the certificate revocation lists.
-
-        If a download fails, the previous version of that list is kept.
-        """
-        folder = self.places.home / self.settings.trust / "crls"
-        urls, proxy = self.settings.crl_urls, self.settings.proxy
-        for revocation_list in download_crls(urls, folder, now=datetime.now(UTC), proxy=proxy):
-            if revocation_list.refusal is not None:
-                log.warning("could not download a CRL", extra={"url": revocation_list.url})
-
-    def refresh_directory(self) -> None:
-        """Refresh the copy of the directory if it is stale and the axis answers."""
-        with _log_errors("refreshing the directory"), self.open_spool() as spool:
-            if self.directory.is_stale:
-                with self.create_client(spool, patience_s=2.0) as client:
-                    self.directory.refresh(client)
-
-    def renew_credentials(self) -> None:
-        """Renew the token and the certificate if they expire soon."""
-        self._renewal_awaits_pin = self.needs_pin
-        with _log_errors("renewing the credentials"), self.connection.watch(UnreachableError):
-            if renew_credentials(self.settings, self.places.home, self.signer):
-                vars(self).pop("signer", None)  # read again with its new certificate
-                self._renewals += 1
 
     def run(self, stop: threading.Event) -> None:
         """Run the worker threads until ``stop`` is set.
@@ -170,7 +57,7 @@ class OfficeAgent(AgentContext):
         with lock_agent_folder(self.places), ExitStack() as stack:
             self.places.remove_unfinished()
             # Threads that create a new spool at the same time would lock each other out.
-            with _log_errors("opening the spool"), self.open_spool() as spool:
+            with log_errors("opening the spool"), self.open_spool() as spool:
                 self.places.remove_unused_bytes(spool.collect_open_digests())
             if self.listening is not None:
                 from adapters.agent.vxp_serve import serve_vxp_api
@@ -217,7 +104,7 @@ class OfficeAgent(AgentContext):
     def _run_watch_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
             should_continue = self._make_continue_check(stop)
-            with _log_errors("watching the outbox"), self.open_sender() as sender:
+            with log_errors("watching the outbox"), self.open_sender() as sender:
                 while should_continue():
                     if not sender.queue_outbox_items():
                         stop.wait(self.settings.look_s)
@@ -226,7 +113,7 @@ class OfficeAgent(AgentContext):
     def _run_send_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
             should_continue = self._make_continue_check(stop)
-            with _log_errors("sending"), self.open_sender() as sender:
+            with log_errors("sending"), self.open_sender() as sender:
                 while should_continue():
                     if not sender.process_due_jobs():
                         stop.wait(self.settings.look_s)
@@ -237,13 +124,13 @@ class OfficeAgent(AgentContext):
         while not stop.is_set():
             if time.monotonic() - lists_at > self.settings.crl_every_s:
                 self.renew_credentials()
-                with _log_errors("downloading CRLs"):
+                with log_errors("downloading CRLs"):
                     self.fetch_revocation_lists()
-                with _log_errors("refreshing the trust folder"):
+                with log_errors("refreshing the trust folder"):
                     if refusal := refresh_own_trust(self.settings, self.places):
                         log.error("the axis refuses the certificate", extra={"code": refusal.code})
                 lists_at = time.monotonic()
-            with _log_errors("receiving") as errors, self.connection.watch(AxisError):
+            with log_errors("receiving") as errors, self.connection.watch(AxisError):
                 self._receive_until(lists_at + self.settings.crl_every_s, stop)
             stop.wait(compute_retry_time(self.settings, 1, *errors) - time.time())
 
@@ -262,7 +149,7 @@ class OfficeAgent(AgentContext):
     def _run_track_loop(self, stop: threading.Event) -> None:
         named_at = float("-inf")
         while not stop.is_set():
-            with _log_errors("tracking deliveries"), self.open_tracker() as tracker:
+            with log_errors("tracking deliveries"), self.open_tracker() as tracker:
                 if time.monotonic() - named_at > self.settings.crl_every_s:
                     tracker.refresh_office_name()
                     named_at = time.monotonic()
@@ -275,7 +162,7 @@ class OfficeAgent(AgentContext):
 
     def _run_backup_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
-            with _log_errors("backing up"), self.open_spool() as spool:
+            with log_errors("backing up"), self.open_spool() as spool:
                 while not stop.wait(self.settings.look_s):
                     back_up_if_due(self, spool, datetime.now(UTC), stop)
             stop.wait(self.settings.retry_most_s)
@@ -291,7 +178,7 @@ class OfficeAgent(AgentContext):
 
         while not stop.is_set():
             self.refresh_directory()
-            with _log_errors("filling the registers"), self.open_spool() as spool:
+            with log_errors("filling the registers"), self.open_spool() as spool:
                 backfill_registers(spool, self.places, stop)
                 backfill_weaknesses(spool, self.places, stop)
                 include_earlier_entries(spool)
@@ -302,7 +189,7 @@ class OfficeAgent(AgentContext):
     def _run_settle_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
             should_continue = self._make_continue_check(stop)
-            with _log_errors("settling"), self.open_receiver() as receiver:
+            with log_errors("settling"), self.open_receiver() as receiver:
                 while should_continue():
                     if not receiver.settle():
                         stop.wait(self.settings.look_s)
@@ -378,23 +265,6 @@ def wait_for_enrollment(home: Path, stop: threading.Event) -> bool:
         pending = PendingEnrollment(places.home)
         with serve_mailbox(places, build_enrollment_routes(pending)):
             return pending.wait(stop)
-
-
-@contextmanager
-def _log_errors(activity: str) -> Iterator[list[AxisError]]:
-    """Log and suppress any error raised in the enclosed block.
-
-    A failure in one worker thread therefore does not stop the others.
-    """
-    errors: list[AxisError] = []
-    try:
-        yield errors
-    except AxisError as error:
-        errors.append(error)
-        facts = {"task": activity, **describe_error(error), "reason": error.refusal.text("en")}
-        log.warning("a task failed; will retry", extra=facts)
-    except Exception:
-        log.exception("a task failed unexpectedly; will retry", extra={"task": activity})
 
 
 @contextmanager

@@ -25,7 +25,7 @@ from adapters.agent.settings import AgentSettings, read_configured_file
 from adapters.client import Client, Delivery
 from adapters.client.errors import ForeignOfficeError, NotAddressedError
 from adapters.client.exchange import ClientRequest, RequestFlow
-from adapters.client.ledger import LogKey
+from adapters.client.log_key import LogKey
 from adapters.client.trust import Trust
 from adapters.client.verification import fetch_trust_statement
 from axis.envelope.values import Envelope

@@ -32,7 +32,8 @@ from adapters.client.exchange import (
     RequestFlow,
     UploadSource,
 )
-from adapters.client.ledger import LogKey, fetch_verified_receipts
+from adapters.client.ledger import fetch_verified_receipts
+from adapters.client.log_key import LogKey
 from adapters.client.problem import refusal_to_problem
 from adapters.client.redirection import ROUTING_EVENTS, ProvenRedirection
 from adapters.client.state import ClientStateStore

@@ -6,20 +6,18 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import Final, TypeVar
 
 import msgspec
 
 from adapters.client.errors import LedgerGapError, ProblemError
 from adapters.client.exchange import ClientRequest, RequestFlow
+from adapters.client.log_key import LogKey
 from adapters.client.state import ClientStateStore
 from adapters.client.values import RecoveryState
 from axis.errors import AxisError
 from axis.ledger.gap import GapStatement, verify_gap
 from axis.ledger.proof import parse_proof
-
-if TYPE_CHECKING:
-    from adapters.client.ledger import LogKey
 
 T = TypeVar("T")
 

@@ -24,7 +24,7 @@ from tenacity import (
 
 from adapters.client.errors import ReceiptPendingError
 from adapters.client.exchange import ClientRequest, ServerBusyError, can_retry_request
-from adapters.client.ledger import LogKey
+from adapters.client.log_key import LogKey
 from adapters.client.state import ClientStateStore, FolderStateStore, InMemoryStateStore
 from adapters.client.trust import Trust
 from axis import __version__

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from adapters.client.exchange import ClientRequest, RequestFlow
-from adapters.client.ledger import LogKey
+from adapters.client.log_key import LogKey
 from adapters.client.state import ClientStateStore
 from adapters.client.trust import Trust
 from adapters.client.values import Delivery

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from tempfile import SpooledTemporaryFile
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 from uuid import UUID
 
 from starlette.types import Scope
@@ -35,8 +35,15 @@ from axis.errors import AxisError
 from axis.services.deliveries.detached_attachments import list_attachments_by_package
 
 if TYPE_CHECKING:
-    from adapters.gateway.installation import GatewayServices
+    from datetime import datetime
+
+    from sqlalchemy import Engine
+
+    from adapters.gateway.offices import GatewayDirectoryCache
+    from axis.envelope.types.registry import TypeRegistry
     from axis.envelope.values import Attachment, Envelope, ManifestReference
+    from axis.services.installation.cache import CachedValue
+    from axis.store.bodies.store import BodyStore
     from axis.store.detached_attachments import PackageAttachmentRecord
 
 MAX_CACHED_PACKAGES: Final = 64
@@ -123,10 +130,25 @@ class UnpackedPackage:
     content: TemporaryContent
 
 
+class UnpackingResources(Protocol):
+    """The parts of a gateway process that unpacking needs."""
+
+    engine: Engine
+    bodies: BodyStore
+    offices: GatewayDirectoryCache
+    types: CachedValue[TypeRegistry]
+
+    def now(self) -> datetime:
+        """Return the current time."""
+
+    async def in_shared_thread(self, function: Callable[..., T], *args: object) -> T:
+        """Run a blocking function in a thread that all systems share."""
+
+
 class PackageUnpacker:
     """The recently read packages of a gateway process. It does not check access rights."""
 
-    def __init__(self, installation: GatewayServices) -> None:
+    def __init__(self, installation: UnpackingResources) -> None:
         self._installation = installation
         #: by the package's id, and by whether its files can be read
         self._cached: OrderedDict[tuple[UUID, bool], UnpackedPackage] = OrderedDict()

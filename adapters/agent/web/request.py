@@ -40,7 +40,7 @@ from axis.formats.sanitizing import strip_control_chars
 
 if TYPE_CHECKING:
     from adapters.agent.register import Direction
-    from adapters.agent.run import OfficeAgent
+    from adapters.agent.services import AgentServices
 
 log = logging.getLogger(__name__)
 
@@ -60,7 +60,7 @@ class MailboxSite:
     port: int
     instance: str
     sessions: SessionStore
-    agent: OfficeAgent | None  #: None until the office is enrolled
+    agent: AgentServices | None  #: None until the office is enrolled
 
     @property
     def cookie_name(self) -> str:
@@ -84,7 +84,7 @@ class MailboxRequest(ExitStack):
         self.lang: Lang = "en" if chosen == "en" else "vi"
 
     @property
-    def agent(self) -> OfficeAgent:
+    def agent(self) -> AgentServices:
         """The running agent. Enrollment pages must not use it."""
         assert self.site.agent is not None  # noqa: S101  only an enrolled agent has such routes
         return self.site.agent

@@ -21,12 +21,12 @@ from axis.errors import AxisError
 from axis.sockets import open_listener
 
 if TYPE_CHECKING:
-    from adapters.agent.run import OfficeAgent
+    from adapters.agent.services import AgentServices
 
 
 @contextmanager
 def serve_mailbox(
-    places: AgentFolders, routes: Sequence[Route], agent: OfficeAgent | None = None
+    places: AgentFolders, routes: Sequence[Route], agent: AgentServices | None = None
 ) -> Iterator[str]:
     """Serve pages for the duration of a ``with`` block, and yield the mailbox's URL.
 

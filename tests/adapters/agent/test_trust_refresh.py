@@ -16,7 +16,7 @@ from adapters.agent.doctor import run_agent_checks
 from adapters.agent.key_change import get_previous_key_file, return_to_previous_key
 from adapters.agent.trust_refresh import refresh_own_trust
 from adapters.client.exchange import ClientRequest
-from adapters.client.ledger import LogKey
+from adapters.client.log_key import LogKey
 from axis.directory.change import DirectoryChange
 from axis.directory.maintenance import OfficeUpdatePlan
 from axis.directory.snapshot import Directory

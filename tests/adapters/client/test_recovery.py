@@ -12,7 +12,8 @@ import pytest
 
 from adapters.client import AsyncClient, Client, LedgerGapError, ProblemError, Signer
 from adapters.client.exchange import ClientRequest, ClientResponse, FlowResult, advance_flow
-from adapters.client.ledger import LogKey, update_trusted_checkpoint
+from adapters.client.ledger import update_trusted_checkpoint
+from adapters.client.log_key import LogKey
 from adapters.client.state import FolderStateStore, InMemoryStateStore
 from adapters.client.values import RecoveryState
 from axis.errors import AxisError

@@ -11,7 +11,7 @@ from msgspec import structs
 
 from adapters.client import ledger
 from adapters.client.exchange import ClientRequest, ClientResponse, FlowResult, advance_flow
-from adapters.client.ledger import LogKey
+from adapters.client.log_key import LogKey
 from adapters.client.state import InMemoryStateStore
 from adapters.client.trust import Trust, list_addressees
 from adapters.client.values import Delivery

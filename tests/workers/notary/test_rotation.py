@@ -10,7 +10,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from adapters.client.ledger import LogKey, update_trusted_checkpoint
+from adapters.client.ledger import update_trusted_checkpoint
+from adapters.client.log_key import LogKey
 from adapters.client.state import InMemoryStateStore
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
