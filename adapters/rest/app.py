@@ -28,10 +28,12 @@ from adapters.rest import (
     composing,
     detached_attachments,
     groups,
+    mailbox,
     offices,
     proofs,
     reading,
     receiving,
+    receiving_table,
     recovery,
     sending_table,
     statistics,
@@ -71,7 +73,7 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
         *detached_attachments.OPERATIONS,
         *attachments.OPERATIONS,
         *uploads.OPERATIONS,
-        *receiving.OPERATIONS,
+        *receiving_table.OPERATIONS,
         *offices.OPERATIONS,
         *groups.OPERATIONS,
         *types.OPERATIONS,
@@ -191,7 +193,7 @@ class _PathEndpoint:
             _caller=caller,
         )
         # The first may need no place at all, and the share of the second depends on its body.
-        if operation.handler not in (receiving.list_mailbox, receiving.confirm_deliveries):
+        if operation.handler not in (mailbox.list_mailbox, receiving.confirm_deliveries):
             await get_ticket(scope).enter(_classify_request(operation, request))
         response = await operation.handler(request)
         response.limit_stream(scope)

@@ -7,7 +7,7 @@ from uuid import uuid4
 
 import sqlalchemy as sa
 
-from adapters.rest import receiving
+from adapters.rest import mailbox, receiving
 from adapters.tools.signed_pdfs import create_pdf
 from axis.services.installation.key_files import create_notary_key
 from axis.workers.notary.process import sequence_pending_entries
@@ -52,7 +52,7 @@ async def test_listing_includes_current_reports_within_its_limits(gateway: Gatew
         ("MAX_EXPANDED_DELIVERIES", 1),
     ):
         with monkeypatch.context() as patch:
-            patch.setattr(receiving, limit, value)
+            patch.setattr(mailbox, limit, value)
             assert await list_reports() == [first, "absent"]
 
 

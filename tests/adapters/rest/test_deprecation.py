@@ -9,7 +9,7 @@ from email.utils import parsedate_to_datetime
 
 import pytest
 
-from adapters.rest import about, receiving
+from adapters.rest import about, receiving_table
 from adapters.rest.app import build_operation_table
 from adapters.rest.operation import ApiDeprecation
 from tests.support.gateway import gateway_of
@@ -27,7 +27,7 @@ UNKNOWN = "00000000-0000-5000-8000-000000000000"
 
 
 def mark(monkeypatch: pytest.MonkeyPatch, *names: str) -> None:
-    for module in (about, receiving):
+    for module in (about, receiving_table):
         table = [
             replace(operation, deprecated=GOES) if operation.name in names else operation
             for operation in module.OPERATIONS
