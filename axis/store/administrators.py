@@ -1,4 +1,4 @@
-"""Store administrator roles, admin actions and requests for second-person approval."""
+"""Store administrator roles, admin and operator actions, and requests for second-person approval."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from axis.addresses import redact_values
 from axis.store.records import select_record, upsert_record
 from axis.store.tables.administrators import ADMIN_ACT, ADMIN_REQUEST, ADMINISTRATOR
+from axis.store.tables.delivery_tracking import OPERATOR_ACT
 from axis.trust.roles import AdminRole
 
 _ACTIONS = sa.select(*(column for column in ADMIN_ACT.c if column.name != "is_logged"))
@@ -281,3 +282,22 @@ def _row_to_request(row: sa.Row[Any]) -> ApprovalRequest:
 def _to_column_values(record: AdminAction | ApprovalRequest) -> dict[str, Any]:
     values = {name: getattr(record, name) for name in record.__slots__}
     return values | {"role": record.role.value, "arguments": dict(record.arguments)}
+
+
+def insert_operator_action(
+    connection: sa.Connection,
+    *,
+    act_id: UUID,
+    at: datetime,
+    act: str,
+    who: str,
+    why: str,
+    chosen: dict[str, Any],
+    deliveries: int,
+) -> None:
+    """Record an operator action."""
+    connection.execute(
+        sa.insert(OPERATOR_ACT).values(
+            id=act_id, at=at, act=act, who=who, why=why, chosen=chosen, deliveries=deliveries
+        )
+    )

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 
 from axis.delivery.states import DeliveryState
-from axis.store.delivery_search import (
+from axis.store.delivery_filter import (
     DeliveryFilter,
     build_delivery_conditions,
     build_urgent_filter,

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 
 from axis.delivery.deadlines import LateThresholds
 from axis.delivery.states import DeliveryState
-from axis.store.delivery_search import (
+from axis.store.delivery_filter import (
     DeliveryFilter,
     FailureScope,
     build_delivery_conditions,

@@ -13,7 +13,8 @@ from axis.delivery.states import DeliveryState
 from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
-from axis.store.delivery_search import DeliveryFilter, select_deliveries
+from axis.store.delivery_filter import DeliveryFilter
+from axis.store.delivery_search import select_deliveries
 from axis.store.directory import load_directory
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction

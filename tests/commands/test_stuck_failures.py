@@ -11,7 +11,8 @@ import sqlalchemy as sa
 
 from axis.delivery.states import DeliveryState
 from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter, find_deliveries
-from axis.store.delivery_search import count_by_cause, select_deliveries
+from axis.store.delivery_counts import count_by_cause
+from axis.store.delivery_search import select_deliveries
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.tables.delivery import DELIVERY

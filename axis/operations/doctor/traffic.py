@@ -33,7 +33,7 @@ from axis.store.checks import (
     list_failing_systems,
     list_recent_send_times,
 )
-from axis.store.delivery_search import count_unfetched_deliveries
+from axis.store.delivery_counts import count_unfetched_deliveries
 from axis.store.engine import transaction
 from axis.store.invariants import find_check_progress, find_next_position
 from axis.store.lock import is_role_lock_held

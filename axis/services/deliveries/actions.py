@@ -20,11 +20,11 @@ from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.envelope.findings import FindingCode
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
+from axis.store.administrators import insert_operator_action
 from axis.store.attachments import select_findings
 from axis.store.deliveries import (
     find_deliveries_with_bodies,
 )
-from axis.store.delivery_search import insert_operator_action
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.routing import load_routing_facts

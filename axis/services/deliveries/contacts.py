@@ -15,7 +15,7 @@ from axis.services.deliveries.totals import DeliveryGrouping, count_stuck_delive
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
 from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
-from axis.store.delivery_search import DeliveryCount
+from axis.store.delivery_counts import DeliveryCount
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

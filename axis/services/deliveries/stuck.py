@@ -25,12 +25,11 @@ from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliverie
 from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
+from axis.store.delivery_counts import count_unfinished_deliveries
+from axis.store.delivery_filter import DeliveryFilter, FailureScope
 from axis.store.delivery_search import (
-    DeliveryFilter,
     DeliveryMatch,
-    FailureScope,
     UnansweredRequest,
-    count_unfinished_deliveries,
     find_unknown_delivery_ids,
     select_deliveries,
     select_unanswered_requests,

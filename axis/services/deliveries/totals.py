@@ -29,7 +29,7 @@ from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter, 
 from axis.services.reports.locations import find_office_contact, get_office_snapshot
 from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
-from axis.store.delivery_search import (
+from axis.store.delivery_counts import (
     DeliveryCount,
     count_by_cause,
     count_by_group,

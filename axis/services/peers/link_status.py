@@ -26,7 +26,8 @@ from axis.services.peers.links import (
     list_peers,
     list_vxp_links,
 )
-from axis.store.delivery_search import DeliveryCount, DeliveryFilter, FailureScope, count_by_cause
+from axis.store.delivery_counts import DeliveryCount, count_by_cause
+from axis.store.delivery_filter import DeliveryFilter, FailureScope
 from axis.store.engine import transaction
 from axis.store.lock import is_role_lock_held
 from axis.store.peers import PeerBacklog, PeerRecord, count_peer_backlog

@@ -32,7 +32,8 @@ from axis.services.search.unrouted import read_package_header
 from axis.settings import Settings
 from axis.store.deliveries import list_package_deliveries, lock_deliveries
 from axis.store.delivery_changes import save_changes
-from axis.store.delivery_search import DeliveryFilter, FailureScope, select_deliveries
+from axis.store.delivery_filter import DeliveryFilter, FailureScope
+from axis.store.delivery_search import select_deliveries
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages

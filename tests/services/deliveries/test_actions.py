@@ -18,7 +18,8 @@ from axis.services.deliveries.actions import ActionResult, apply_operator_action
 from axis.services.search.trace.history import load_document_history
 from axis.services.search.trace.timeline import build_timelines
 from axis.store.deliveries import list_package_deliveries
-from axis.store.delivery_search import DeliveryFilter, select_deliveries
+from axis.store.delivery_filter import DeliveryFilter
+from axis.store.delivery_search import select_deliveries
 from axis.store.engine import transaction
 from axis.store.ledger import list_package_entries
 from axis.store.pending_packages import mark_packages_set_aside

@@ -24,7 +24,8 @@ from axis.services.search.queries import search_documents
 from axis.services.search.trace.history import find_candidate_documents
 from axis.store import search
 from axis.store.deliveries import insert_deliveries
-from axis.store.delivery_search import DeliveryFilter, select_deliveries
+from axis.store.delivery_filter import DeliveryFilter
+from axis.store.delivery_search import select_deliveries
 from axis.store.engine import transaction
 from axis.store.packages import replace_verdicts
 from axis.store.search import DocumentStatusFilter, SearchQuery

@@ -51,7 +51,7 @@ from axis.services.search.trace.history import load_document_history
 from axis.settings import RetentionSettings
 from axis.store import webhooks
 from axis.store.deliveries import mark_offered
-from axis.store.delivery_search import DeliveryFilter
+from axis.store.delivery_filter import DeliveryFilter
 from axis.store.engine import transaction
 from axis.store.peers import select_peers
 from axis.store.scheduler import SchedulerRun, save_scheduler_run
