@@ -11,7 +11,7 @@ import httpx
 import pytest
 from msgspec import structs
 
-from adapters.console.admin.index import ADMIN_FORMS
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from axis.addresses import get_server_name, has_credentials, redact_address, redact_passwords
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.operations.alerts.probes import probe_supporting_servers

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 from uuid import UUID
 
+from adapters.console.admin.catalogue import ADMIN_FORMS
+from adapters.console.admin.forms import AdminForm
 from adapters.console.admin.system_access import (
     list_visible_certificates,
     list_visible_systems,
@@ -24,9 +26,6 @@ from axis.errors import Lang
 from axis.services.accounts.action_texts import ARGUMENT_LABELS, OFFICE_ARGUMENTS
 from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch, find_deliveries
 from axis.trust.certificates import get_common_name
-
-if TYPE_CHECKING:
-    from adapters.console.admin.forms import AdminForm
 
 #: The Vietnamese and English titles of the commands that have no form.
 _TITLES: Final = {
@@ -65,8 +64,6 @@ _TITLES: Final = {
 
 def find_form(command: str, names: Collection[str] = ()) -> AdminForm | None:
     """Return the form of a command that fits the given arguments, or else its most general one."""
-    from adapters.console.admin.index import ADMIN_FORMS  # its pages import this module
-
     forms = [form for form in ADMIN_FORMS if form.command == command]
     if command in _TITLES:  # the forms do only a part of what the command can do
         forms = [form for form in forms if names and form.accepts(names)]

@@ -26,10 +26,11 @@ from adapters.console import (
     systems,
     tasks,
 )
-from adapters.console.admin import accounts, approvals, enrollments, quarantine
+from adapters.console.admin import approvals, enrollments, list_pages
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from adapters.console.admin.directory import groups, imports
 from adapters.console.admin.forms import OPERATORS
-from adapters.console.admin.index import ADMIN_FORMS, show_admin_index
+from adapters.console.admin.index import show_admin_index
 from adapters.console.admin.office_fields import OFFICE_LOOKUP, suggest_offices
 from adapters.console.admin.workflow import handle_admin_form
 from adapters.console.downloads.page import handle_downloads_page
@@ -142,18 +143,18 @@ PAGE_ROUTES: Final = (
     ),
     PageRoute("/installer", download_installer, is_scoped=True),
     PageRoute("/admin", show_admin_index, kinds=_STAFF, is_scoped=True),
-    PageRoute("/admin/accounts", accounts.show_accounts, kinds=_STAFF, is_scoped=True),
-    PageRoute(groups.LIST_PATH, groups.show_groups, kinds=_STAFF, is_scoped=True),
+    PageRoute("/admin/accounts", list_pages.show_accounts, kinds=_STAFF, is_scoped=True),
+    PageRoute(groups.LIST_PATH, list_pages.show_groups, kinds=_STAFF, is_scoped=True),
     PageRoute(imports.TEMPLATE_PATH, imports.download_template, kinds=_STAFF, is_scoped=True),
     PageRoute(OFFICE_LOOKUP, suggest_offices, kinds=_STAFF, is_scoped=True),
-    PageRoute("/admin/enrollments", enrollments.show_enrollments, kinds=_STAFF, is_scoped=True),
+    PageRoute("/admin/enrollments", list_pages.show_enrollments, kinds=_STAFF, is_scoped=True),
     PageRoute(
         "/admin/enrollments/{enrollment_id}/request",
         enrollments.download_signing_request,
         kinds=_STAFF,
         is_scoped=True,
     ),
-    PageRoute("/admin/quarantine", quarantine.show_quarantine, kinds=_STAFF),
+    PageRoute("/admin/quarantine", list_pages.show_quarantine, kinds=_STAFF),
     PageRoute(
         "/admin/actions", partial(approvals.show_actions, ADMIN_FORMS), kinds=_STAFF, is_scoped=True
     ),

@@ -1,4 +1,4 @@
-"""Store administrator roles, admin and operator actions, and requests for second-person approval."""
+"""Store administrator roles, admin and operator actions, and approval requests."""
 
 from __future__ import annotations
 

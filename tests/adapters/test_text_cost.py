@@ -23,8 +23,8 @@ from lxml import etree
 from adapters.agent.web.request import MailboxRequest
 from adapters.agent.web.routes import build_mailbox_routes
 from adapters.apis import API_FACTORIES
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from adapters.console.admin.forms import FieldKind
-from adapters.console.admin.index import ADMIN_FORMS
 from adapters.console.admin.workflow import REASON_FIELD
 from adapters.console.pages import PAGE_ROUTES
 from adapters.console.request import ConsoleRequest

@@ -16,11 +16,8 @@ from adapters.console.admin.forms import (
 )
 from adapters.console.admin.office_fields import OFFICE_LOOKUP
 from adapters.console.labels import get_label, list_choices
-from adapters.console.naming import get_current_directory, make_office_lookup_by_id
-from adapters.console.paging import sort_rows
-from adapters.console.render import render_page
+from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
-from adapters.web.response import ConsoleResponse
 from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.scope import require_province
 from axis.directory.values import Office
@@ -38,7 +35,6 @@ from axis.services.accounts.console_accounts import (
 )
 from axis.services.accounts.departures import end_access
 from axis.services.accounts.passwords import build_totp_uri
-from axis.services.accounts.signin_policy import get_lockout_end
 from axis.trust.roles import AdminRole, list_console_roles
 
 if TYPE_CHECKING:
@@ -59,27 +55,6 @@ def list_visible_accounts(request: ConsoleRequest) -> list[AccountRecord]:
     scope = request.scope
     accounts = list_accounts(request.installation.engine)
     return [account for account in accounts if scope is None or account.office_id in scope]
-
-
-def show_accounts(request: ConsoleRequest) -> ConsoleResponse:
-    """List the console accounts with their roles."""
-    office_of = make_office_lookup_by_id(get_current_directory(request), request.now)
-
-    def list_values(each: AccountRecord) -> tuple[object, ...]:
-        kind = get_label(ConsoleAccountKind(each.kind), request.lang)
-        return each.name, kind, each.office_id and office_of(each.office_id).name, each.created_at
-
-    return render_page(
-        request,
-        "admin/accounts.html",
-        accounts=sort_rows(request, list_visible_accounts(request), list_values),
-        roles=list_roles(request.installation.engine),
-        roles_of=list_console_roles,
-        kinds=ConsoleAccountKind,
-        lockout_end=get_lockout_end,
-        role_labels=ROLE_LABELS,
-        office_of=office_of,
-    )
 
 
 def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from adapters.console.admin.accounts import list_visible_accounts
 from adapters.console.admin.actions import build_command, carry_out_approved, plan_requested_action
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from adapters.console.admin.forms import AdminForm
 from adapters.console.command_texts import describe_arguments, get_command_title
 from adapters.console.paging import sort_rows
@@ -57,8 +58,6 @@ def show_approvals(forms: Sequence[AdminForm], request: ConsoleRequest) -> Conso
 
 def handle_approval_decision(request: ConsoleRequest) -> ConsoleResponse:
     """Refuse another user's request, or approve it and carry it out if its input is stored."""
-    from adapters.console.admin.index import ADMIN_FORMS  # that module imports this one
-
     request_id, why = request.get_path_uuid("request_id"), request.text("why", most=500)
     pending = next((item for item in list_visible_requests(request) if item.id == request_id), None)
     if pending is None or pending.approved is not None:

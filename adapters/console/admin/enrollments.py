@@ -1,11 +1,9 @@
-"""List, create, approve and reject the enrollments of office agents."""
+"""Create, approve and reject the enrollments of office agents."""
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from adapters.console.admin.agents import load_agent_statuses
 from adapters.console.admin.certificates import (
     CERTIFICATE_SUFFIXES,
     extract_certificate,
@@ -32,10 +30,7 @@ from adapters.console.admin.system_fields import (
     format_system,
     require_own_office,
 )
-from adapters.console.installer import find_installer
 from adapters.console.naming import get_current_directory, make_office_lookup_by_code
-from adapters.console.paging import read_search, select_page, sort_rows
-from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, build_download_response
 from adapters.web.uploads import UploadedFile
@@ -50,7 +45,6 @@ from axis.services.systems.enrollment.bundle import (
     plan_commune_systems,
     prepare_enrollment_bundle,
 )
-from axis.services.systems.enrollment.request import compute_key_fingerprint
 from axis.trust.certificates import (
     Certificate,
     parse_certificates,
@@ -64,7 +58,7 @@ if TYPE_CHECKING:
 SECTION: Final = VietnameseFirstText(vi="Đăng ký kết nối", en="Enrollments")
 LIST_TITLE: Final = VietnameseFirstText(vi="Danh sách đăng ký kết nối", en="List of enrollments")
 #: The style and the label of each state.
-_STATES: Final = {
+ENROLLMENT_STATES: Final = {
     "requested": ("held", BilingualText(vi="chờ phê duyệt", en="waiting for approval")),
     "offered": ("routed", BilingualText(vi="chờ cơ quan gửi yêu cầu", en="waiting for the office")),
     "approved": ("confirmed", BilingualText(vi="đã phê duyệt", en="approved")),
@@ -73,42 +67,6 @@ _STATES: Final = {
     "over": ("ended", BilingualText(vi="đã hết hạn", en="expired")),
 }
 _DEFAULT_DAYS: Final = 7
-
-
-def show_enrollments(request: ConsoleRequest) -> ConsoleResponse:
-    """List the enrollments, starting with those that wait for approval, and their agents."""
-    office_of = make_office_lookup_by_code(get_current_directory(request), request.now)
-    rows = [
-        (item, steps.get_display_state(item, request.now))
-        for item in list_visible_enrollments(request)
-    ]
-    if matches := read_search(request):
-        rows = [(e, state) for e, state in rows if matches(*office_of(e.office_code), e.system_id)]
-    installer = find_installer(request)
-    enrolled = [item for item, state in rows if state == "collected"]
-    agents = load_agent_statuses(request, enrolled, installer)
-    if show := request.get_choice("show", ("agents", "silent", "outdated", "backup")):
-        rows = [(e, state) for e, state in rows if e.id in agents and show in agents[e.id].filters]
-        rows.sort(key=lambda row: agents[row[0].id].contact_at or row[0].created_at)
-    rows.sort(key=lambda row: row[1] != "requested")
-
-    def list_values(row: tuple[EnrollmentRecord, str]) -> tuple[object, ...]:
-        item, state, agent = row[0], request.say(_STATES[row[1]][1]), agents.get(row[0].id)
-        seen = agent and (agent.report.version, agent.contact_at, agent.report.backup_at)
-        name = office_of(item.office_code).name
-        return name, item.system_id, state, *(seen or [None] * 3), item.created_at
-
-    return render_page(
-        request,
-        "admin/enrollments.html",
-        page=select_page(request, sort_rows(request, rows, list_values)),
-        states=_STATES,
-        office_of=office_of,
-        fingerprint=compute_key_fingerprint,
-        installer=installer,
-        agents=agents,
-        counts=Counter(name for agent in agents.values() for name in agent.filters),
-    )
 
 
 def download_signing_request(request: ConsoleRequest) -> ConsoleResponse:
@@ -269,7 +227,7 @@ def _prepare_reject(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         "Mã truy cập của phần mềm kết nối sẽ bị thu hồi.",
         "The agent’s access token will be revoked.",
     )
-    _, state = _STATES[steps.get_display_state(enrollment, now)]
+    _, state = ENROLLMENT_STATES[steps.get_display_state(enrollment, now)]
     return ActionPlan(
         apply=apply,
         summary=say(

@@ -1,4 +1,4 @@
-"""The list of all administration forms, and the page that offers them."""
+"""The page that offers the administration forms and lists."""
 
 from __future__ import annotations
 
@@ -7,50 +7,20 @@ from typing import Final
 from adapters.console.admin import (
     accounts,
     certificates,
-    communes,
-    credentials,
     enrollments,
     first_steps,
-    links,
-    office_moves,
     quarantine,
-    signature_policies,
     systems,
 )
 from adapters.console.admin.approvals import list_visible_requests
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from adapters.console.admin.directory import (
     groups,
-    imports,
-    offices,
-    reorganisations,
-    reversal,
-    routing_rules,
 )
-from adapters.console.admin.forms import AdminForm
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
 from axis.bilingual import BilingualText
-
-ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
-    *offices.FORMS,
-    *reorganisations.FORMS,
-    *routing_rules.FORMS,
-    *imports.FORMS,
-    *reversal.FORMS,
-    *groups.FORMS,
-    *systems.FORMS,
-    *signature_policies.FORMS,
-    *links.FORMS,
-    *office_moves.FORMS,
-    *first_steps.FORMS,
-    *credentials.FORMS,
-    *certificates.FORMS,
-    *communes.FORMS,
-    *enrollments.FORMS,
-    *accounts.FORMS,
-    *quarantine.FORMS,
-)
 
 #: Pages that list objects, each with its section, title, and availability to province accounts.
 _LIST_PAGES: Final[tuple[tuple[str, BilingualText, BilingualText, bool], ...]] = (

@@ -16,11 +16,8 @@ from adapters.console.admin.forms import (
     SummaryTable,
 )
 from adapters.console.labels import get_label
-from adapters.console.paging import sort_rows
-from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_short_datetime
-from adapters.web.response import ConsoleResponse
 from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.errors import AxisError
@@ -33,20 +30,8 @@ from axis.services.attachments.inspection.quarantine import (
 )
 
 SECTION: Final = VietnameseFirstText(vi="Cách ly", en="Quarantine")
-_KINDS: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.REGISTRAR)
+BLOCKING_KINDS: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.REGISTRAR)
 _DIGEST_LABEL: Final = BilingualText(vi="Mã băm SHA-256", en="SHA-256 digest")
-
-
-def show_quarantine(request: ConsoleRequest) -> ConsoleResponse:
-    """List the blocked files."""
-    newest_first = reversed(list_blocked_files(request.installation.engine))
-    return render_page(
-        request,
-        "admin/quarantine.html",
-        blocks=sort_rows(request, newest_first, lambda b: (b.sha256, (b.who, b.at), b.why)),
-        cause=QUARANTINED_CAUSE,
-        may_act=request.person.kind in _KINDS,
-    )
 
 
 def _prepare_block(request: ConsoleRequest, given: FormInput) -> ActionPlan:
@@ -153,7 +138,7 @@ FORMS: Final = (
             FormField("sha256", _DIGEST_LABEL, required=False, max_length=71),
         ),
         prepare=_prepare_block,
-        kinds=_KINDS,
+        kinds=BLOCKING_KINDS,
     ),
     AdminForm(
         path="/admin/file/unblock",
@@ -168,6 +153,6 @@ FORMS: Final = (
         fields=(FormField("sha256", _DIGEST_LABEL, max_length=71),),
         prepare=_prepare_unblock,
         is_listed=False,
-        kinds=_KINDS,
+        kinds=BLOCKING_KINDS,
     ),
 )

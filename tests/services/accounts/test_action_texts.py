@@ -6,7 +6,7 @@ from uuid import uuid4
 
 import pytest
 
-from adapters.console.admin.index import ADMIN_FORMS
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from axis.services.accounts.action_texts import ACTION_TEXTS, describe_admin_action
 from axis.store.administrators import AdminAction
 from axis.trust.roles import REQUIRED_ROLES, AdminRole

@@ -1,4 +1,4 @@
-"""List the recipient groups, and create or change one."""
+"""Create and change recipient groups."""
 
 from __future__ import annotations
 
@@ -25,17 +25,14 @@ from adapters.console.admin.forms import (
 )
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.naming import get_current_directory
-from adapters.console.paging import sort_rows
-from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
-from adapters.web.response import ConsoleResponse
 from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.change_scope import is_group_in_scope
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
 from axis.directory.groups import OfficeGroups, expand_group
 from axis.directory.snapshot import Directory
-from axis.directory.values import MAX_TIMESTAMP, GroupFact, MemberFact, Office, from_micros
+from axis.directory.values import MAX_TIMESTAMP, GroupFact, MemberFact, Office
 from axis.services.offices.groups import (
     collect_member_codes,
     load_groups,
@@ -62,21 +59,7 @@ _MEMBERS_FIELD: Final = build_office_field(
 )
 
 
-def show_groups(request: ConsoleRequest) -> ConsoleResponse:
-    """List the latest definition of each group that the user may see."""
-    rows = [
-        (group, sum(m.included for m in members), sum(not m.included for m in members))
-        for group, members in _find_visible_groups(request).values()
-    ]
-    rows = sort_rows(
-        request,
-        rows,
-        lambda r: (r[0].name or r[0].group_id, r[0].group_id, r[0].rule, *r[1:], r[0].start),
-    )
-    return render_page(request, "admin/groups.html", groups=rows, to_time=from_micros)
-
-
-def _find_visible_groups(request: ConsoleRequest) -> dict[str, tuple[GroupFact, list[MemberFact]]]:
+def find_visible_groups(request: ConsoleRequest) -> dict[str, tuple[GroupFact, list[MemberFact]]]:
     """Map the id of each group within the user's scope to its latest definition."""
     groups, scope = load_groups(request.installation.engine), request.scope
     directory = get_current_directory(request)
@@ -94,7 +77,7 @@ def _find_visible_groups(request: ConsoleRequest) -> dict[str, tuple[GroupFact, 
 
 
 def _prefill(request: ConsoleRequest) -> Mapping[str, str]:
-    definition = _find_visible_groups(request).get(request.text("group_id"))
+    definition = find_visible_groups(request).get(request.text("group_id"))
     if definition is None:
         return {}
     (group, members), directory = definition, get_current_directory(request)

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 import pytest
 import sqlalchemy as sa
 
-from adapters.console.admin.index import ADMIN_FORMS
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from axis.delivery.operator_actions import ActionRequest
 from axis.delivery.states import OperatorAction
 from axis.directory import succession

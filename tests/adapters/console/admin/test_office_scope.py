@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from adapters.console.admin.index import ADMIN_FORMS
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from adapters.console.admin.office_fields import MAX_SUGGESTIONS
 from axis.errors import AxisError
 from tests.support.admin_console import build_admin_console

@@ -7,7 +7,7 @@ import os
 
 import pytest
 
-from adapters.console.admin.index import ADMIN_FORMS
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from axis.trust.effects import ChangeEffect
 from tests.support import two_provinces as two
 from tests.support.random_admin import RandomUser

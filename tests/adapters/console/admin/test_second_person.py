@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from adapters.console.admin.index import ADMIN_FORMS
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from axis.directory.groups import expand_all_groups
 from axis.services.accounts import admin_actions, approvers, os_account
 from axis.services.offices.groups import load_groups

@@ -4,7 +4,7 @@ import hashlib
 
 import pytest
 
-from adapters.console.admin.index import ADMIN_FORMS
+from adapters.console.admin.catalogue import ADMIN_FORMS
 from adapters.web.uploads import MAX_UPLOAD_BYTES
 from axis.services.accounts.admin_actions import find_tampered_admin_actions, list_admin_actions
 from axis.services.accounts.console_accounts import list_accounts
