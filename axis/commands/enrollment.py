@@ -15,7 +15,7 @@ from axis.commands.support.output import (
     print_message,
     print_rows,
 )
-from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.renamed_options import renamed_output_option
 from axis.commands.support.selection import ENROLLMENT_ID_TYPE
 from axis.commands.support.session import CommandSession
 from axis.commands.system.credentials import get_utc_now
@@ -55,12 +55,7 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     default=7,
     help="Validity period of the enrollment code, in days.",
 )
-@click.option(
-    "--output",
-    "-o",
-    "out",
-    cls=RenamedOption,
-    formerly=["--out"],
+@renamed_output_option(
     type=click.Path(dir_okay=False, path_type=Path),
     help="File to write the enrollment bundle to.",
 )

@@ -18,7 +18,7 @@ from axis.commands.support.output import (
     print_message,
     print_result,
 )
-from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.renamed_options import renamed_output_option
 from axis.commands.support.session import CommandSession
 from axis.formats.bounded import read_file
 
@@ -34,12 +34,7 @@ MAX_LISTED_RECIPIENTS: Final = 10
 
 @click.command
 @click.argument("document")
-@click.option(
-    "--output",
-    "-o",
-    "out",
-    cls=RenamedOption,
-    formerly=["--out"],
+@renamed_output_option(
     type=click.Path(dir_okay=False, path_type=Path),
     required=True,
     help="Output file, such as 7816.zip or 7816.asice.",

@@ -19,7 +19,12 @@ from axis.commands.support.documents import (
     replace_file_by_digest,
     split_document_names,
 )
-from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.file_formats import (
+    ROW_FILE_FORMATS,
+    choose_file_format,
+    row_file_option,
+    row_format_option,
+)
 from axis.commands.support.filters import (
     add_urgency_options,
     echo_selection,
@@ -47,7 +52,6 @@ if TYPE_CHECKING:
     from axis.services.search.queries import DocumentSearchResult, SearchQuery
     from axis.services.status.rows import ResultRow
 
-_FILE_FORMATS: Final = ("csv", "json", "xlsx")
 _HEADINGS: Final = {
     "received_at": "received",
     "sign": "sign",
@@ -105,18 +109,8 @@ _MAX_PAGE: Final = 1000
     help="Show a row for each document, which is the default, or for each of its recipients.",
 )
 @add_limit_option(20, "Maximum number of documents, or 0 for all. CSV and files have all of them.")
-@click.option(
-    "--output",
-    "-o",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write the rows to this file. Its extension selects the format: .csv, .jsonl or .xlsx.",
-)
-@click.option(
-    "--format",
-    "form",
-    type=click.Choice(_FILE_FORMATS),
-    help="Format of the file. Default: the format that matches the file's extension.",
-)
+@row_file_option
+@row_format_option
 @click.option(
     "--follow",
     "-f",
@@ -158,7 +152,7 @@ def search(
         message = translate("--format {form} requires an output file; add --output FILE")
         raise click.UsageError(message.format(form=options["form"]))
     given = options["form"] or ("json" if options["as_json"] else None)
-    form = output and choose_file_format(output, _FILE_FORMATS, given=given, default="csv")
+    form = output and choose_file_format(output, ROW_FILE_FORMATS, given=given, default="csv")
     names = split_document_names(words)  # several whole numbers are alternatives
     documents, words = (
         ([*options["document"], *names], ()) if names[1:] else (options["document"], words)

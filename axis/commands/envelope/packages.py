@@ -17,7 +17,7 @@ from axis.commands.support.output import (
     print_result,
     print_table,
 )
-from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.renamed_options import RenamedOption, renamed_output_option
 from axis.commands.support.session import CommandSession
 from axis.durable import write_output_file
 from axis.formats.bounded import read_files, read_package
@@ -96,12 +96,7 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     help='Compatibility profile that determines the element order and whether IDs have a "cid:" '
     "prefix.",
 )
-@click.option(
-    "--output",
-    "-o",
-    "out",
-    cls=RenamedOption,
-    formerly=["--out"],
+@renamed_output_option(
     type=click.Path(path_type=Path),
     help="Output file. Default: standard output.",
 )

@@ -13,7 +13,7 @@ from axis.commands.support.output import (
     print_refusal,
     print_rows,
 )
-from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.renamed_options import renamed_output_option
 from axis.commands.support.session import CommandSession
 from axis.commands.support.signing_key import (
     add_signing_key_options,
@@ -33,12 +33,7 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     help="Reason for the recall, update or replacement, if the package does not include one.",
 )
 @add_signing_key_options(required=False)
-@click.option(
-    "--output",
-    "-o",
-    "out",
-    cls=RenamedOption,
-    formerly=["--out"],
+@renamed_output_option(
     type=click.Path(path_type=Path),
     help="File to write the repaired package to. Without this option, the changes are only "
     "displayed.",

@@ -19,7 +19,7 @@ from axis.commands.support.output import (
     print_message,
     print_refusal,
 )
-from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.renamed_options import renamed_output_option
 from axis.commands.support.session import CommandSession
 from axis.commands.support.signing_key import (
     add_signing_key_options,
@@ -71,12 +71,7 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     type=click.Path(file_okay=False, path_type=Path),
     help="Folder for the attachments detached by --apart.",
 )
-@click.option(
-    "--output",
-    "-o",
-    "out",
-    cls=RenamedOption,
-    formerly=["--out"],
+@renamed_output_option(
     type=click.Path(path_type=Path),
     help="Output file. Default: standard output.",
 )

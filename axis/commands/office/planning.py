@@ -12,6 +12,7 @@ from pathlib import Path
 import click
 
 from axis.commands.office.directory import parse_time_option, recorded_by_option
+from axis.commands.office.reorganisation import add_routing_rule_options
 from axis.commands.support.import_problems import print_import_warnings, report_import_problems
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
@@ -109,30 +110,7 @@ def rehearse(session: CommandSession, plan: Path, on_text: str | None, as_json: 
 
 @click.command
 @click.argument("code")
-@click.option(
-    "--default",
-    default="",
-    metavar="CODE",
-    help="Successor office that receives the documents that match no other rule.",
-)
-@click.option(
-    "--hold",
-    default="",
-    metavar="PERSON",
-    help="Hold documents so that this person can choose the recipient of each one.",
-)
-@click.option(
-    "--subunit",
-    multiple=True,
-    metavar="NAME=CODE",
-    help="Route documents addressed to the former sub-unit NAME to office CODE. Can be repeated.",
-)
-@click.option(
-    "--document-type",
-    multiple=True,
-    metavar="TYPE=CODE",
-    help="Route documents of type TYPE to office CODE. Can be repeated.",
-)
+@add_routing_rule_options
 @click.option(
     "--on", "on_text", metavar="DAY", help="Date on which the rules take effect; default: now."
 )

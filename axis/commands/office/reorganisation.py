@@ -29,6 +29,39 @@ if TYPE_CHECKING:
 F = TypeVar("F", bound=Callable[..., Any])
 
 
+def add_routing_rule_options(command: F) -> F:
+    """Add the options that choose among the successors of a divided office."""
+    options = (
+        click.option(
+            "--default",
+            default="",
+            metavar="CODE",
+            help="Successor office that receives the documents that match no other rule.",
+        ),
+        click.option(
+            "--hold",
+            default="",
+            metavar="PERSON",
+            help="Hold documents so that this person can choose the recipient of each one.",
+        ),
+        click.option(
+            "--subunit",
+            multiple=True,
+            metavar="NAME=CODE",
+            help="Route documents addressed to the former sub-unit NAME to office CODE. Can be repeated.",
+        ),
+        click.option(
+            "--document-type",
+            multiple=True,
+            metavar="TYPE=CODE",
+            help="Route documents of type TYPE to office CODE. Can be repeated.",
+        ),
+    )
+    for option in reversed(options):
+        command = option(command)
+    return command
+
+
 def add_reorganisation_options(command: F) -> F:
     """Add the shared reorganisation options, such as effective date and legal basis."""
     for option in (
@@ -100,30 +133,7 @@ def merge(
     metavar="CODE[=NAME]",
     help="Successor office. Use CODE=NAME to create a new office. Can be repeated.",
 )
-@click.option(
-    "--default",
-    default="",
-    metavar="CODE",
-    help="Successor office that receives the documents that match no other rule.",
-)
-@click.option(
-    "--hold",
-    default="",
-    metavar="PERSON",
-    help="Hold documents so that this person can choose the recipient of each one.",
-)
-@click.option(
-    "--subunit",
-    multiple=True,
-    metavar="NAME=CODE",
-    help="Route documents addressed to the former sub-unit NAME to office CODE. Can be repeated.",
-)
-@click.option(
-    "--document-type",
-    multiple=True,
-    metavar="TYPE=CODE",
-    help="Route documents of type TYPE to office CODE. Can be repeated.",
-)
+@add_routing_rule_options
 @click.option("--parent", default="", metavar="CODE", help="Parent of the newly created offices.")
 @click.option("--system", default="", help="System to assign to the newly created offices.")
 @add_reorganisation_options

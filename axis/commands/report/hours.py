@@ -9,7 +9,12 @@ from pathlib import Path
 import click
 
 from axis.commands.office.directory import parse_time_option, parse_until_option
-from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.file_formats import (
+    ROW_FILE_FORMATS,
+    choose_file_format,
+    row_file_option,
+    row_format_option,
+)
 from axis.commands.support.filters import filter_option, resolve_offices, resolve_province_offices
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import show_progress_bar
@@ -22,8 +27,6 @@ from axis.commands.support.output import (
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import validate_message_type_option
 from axis.commands.support.session import CommandSession
-
-_FILE_FORMATS = ("csv", "json", "xlsx")
 
 
 @click.command
@@ -57,18 +60,8 @@ _FILE_FORMATS = ("csv", "json", "xlsx")
     metavar="OFFICE",
     help="Include only this province and its subordinate offices.",
 )
-@click.option(
-    "--output",
-    "-o",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write the rows to this file. Its extension selects the format: .csv, .jsonl or .xlsx.",
-)
-@click.option(
-    "--format",
-    "form",
-    type=click.Choice(_FILE_FORMATS),
-    help="Format of the file. Default: the format that matches the file's extension.",
-)
+@row_file_option
+@row_format_option
 @add_output_format_options
 @click.pass_obj
 def hours(
@@ -104,7 +97,7 @@ def hours(
         message = translate("--format {form} requires an output file; add --output FILE")
         raise click.UsageError(message.format(form=form))
     if output is not None:
-        form = choose_file_format(output, _FILE_FORMATS, given=form, default="csv")
+        form = choose_file_format(output, ROW_FILE_FORMATS, given=form, default="csv")
     end = parse_until_option(until)
     begin, end = feed.extend_to_whole_hours(
         parse_time_option(since) if since else end - timedelta(hours=1), end

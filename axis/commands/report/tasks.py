@@ -9,7 +9,12 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from axis.commands.support.dates import DATE_PARAM_TYPE
-from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.file_formats import (
+    ROW_FILE_FORMATS,
+    choose_file_format,
+    row_file_option,
+    row_format_option,
+)
 from axis.commands.support.filters import (
     filter_option,
     resolve_province_offices,
@@ -29,7 +34,6 @@ if TYPE_CHECKING:
 
     from axis.services.reports.task_tables import TaskTable
 
-_FILE_FORMATS: Final = ("csv", "json", "xlsx")
 _COUNT_COLUMNS: Final = (
     *("office", "name", "open", "overdue", "completed", "completed_late", "returned"),
 )
@@ -50,18 +54,8 @@ _TASK_COLUMNS: Final = ("due_on", "office", "sign", "sender", "state", "progress
     "--province", metavar="OFFICE", help="Include only this province and its subordinate offices."
 )
 @click.option("--overdue", is_flag=True, help="List the individual tasks that are overdue.")
-@click.option(
-    "--output",
-    "-o",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write the rows to this file. Its extension selects the format: .csv, .jsonl or .xlsx.",
-)
-@click.option(
-    "--format",
-    "form",
-    type=click.Choice(_FILE_FORMATS),
-    help="Format of the file. Default: the format that matches the file's extension.",
-)
+@row_file_option
+@row_format_option
 @add_output_format_options
 @click.pass_obj
 def tasks(
@@ -97,7 +91,7 @@ def tasks(
         message = translate("--format {form} requires an output file; add --output FILE")
         raise click.UsageError(message.format(form=form))
     if output is not None:
-        form = choose_file_format(output, _FILE_FORMATS, given=form, default="csv")
+        form = choose_file_format(output, ROW_FILE_FORMATS, given=form, default="csv")
     now, directory = datetime.now(UTC), session.resolver.load_directory()
     found = list_tasks(
         session.engine,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from pathlib import PurePath
+from pathlib import Path, PurePath
 from typing import Final
 
 import click
@@ -17,6 +17,20 @@ _EXTENSION_ALIASES: Final = {
     "ndjson": ("jsonl", "json"),
     "txt": ("csv",),
 }
+ROW_FILE_FORMATS: Final = ("csv", "json", "xlsx")
+
+row_file_option = click.option(
+    "--output",
+    "-o",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write the rows to this file. Its extension selects the format: .csv, .jsonl or .xlsx.",
+)
+row_format_option = click.option(
+    "--format",
+    "form",
+    type=click.Choice(ROW_FILE_FORMATS),
+    help="Format of the file. Default: the format that matches the file's extension.",
+)
 
 
 def choose_file_format(

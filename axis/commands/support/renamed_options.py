@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 import click
@@ -30,3 +31,9 @@ class RenamedOption(click.Option):
             super().add_to_parser(parser, ctx)
         finally:
             self.opts = shown
+
+
+#: Declares ``--output`` for the commands that called it ``--out``.
+renamed_output_option = partial(
+    click.option, "--output", "-o", "out", cls=RenamedOption, formerly=["--out"]
+)

@@ -1,4 +1,4 @@
-"""Options and table columns shared by the commands that manage credentials."""
+"""Options and output shared by the commands that manage credentials."""
 
 from __future__ import annotations
 
@@ -7,6 +7,9 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 import click
+
+from axis.commands.support.language import translate
+from axis.commands.support.output import print_json_object, print_message
 
 if TYPE_CHECKING:
     from axis.trust.access.values import AccessScope, CredentialValidity
@@ -54,3 +57,12 @@ def build_validity_columns(term: CredentialValidity) -> dict[str, object]:
         "created_at": term.created_at,
         "expires_at": term.until,
     }
+
+
+def print_revocation(credential_id: str, *, changed: bool, as_json: bool) -> None:
+    """Print whether a token or a secret has been revoked by this command."""
+    if as_json:
+        print_json_object({"id": credential_id, "changed": changed})
+    else:
+        how = translate("revoked") if changed else translate("already expired or revoked")
+        print_message("{credential_id}: {how}", credential_id=credential_id, how=how)

@@ -7,7 +7,6 @@ from pathlib import Path
 import click
 
 from axis.commands.office.directory import recorded_by_option
-from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
     json_option,
@@ -21,6 +20,7 @@ from axis.commands.system.credentials import (
     build_validity_columns,
     get_utc_now,
     note_option,
+    print_revocation,
     rotate_option,
 )
 
@@ -145,11 +145,4 @@ def revoke(session: CommandSession, secret_id: str, as_json: bool) -> None:
     from axis.services.systems.credentials import revoke_secret
 
     changed = revoke_secret(session.engine, secret_id, get_utc_now())
-    if as_json:
-        print_json_object({"id": secret_id, "changed": changed})
-    else:
-        print_message(
-            "{secret_id}: {how}",
-            secret_id=secret_id,
-            how=translate("revoked") if changed else translate("already expired or revoked"),
-        )
+    print_revocation(secret_id, changed=changed, as_json=as_json)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import click
 
 from axis.commands.office.directory import recorded_by_option
-from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
     json_option,
@@ -20,6 +19,7 @@ from axis.commands.system.credentials import (
     get_utc_now,
     note_option,
     parse_scopes,
+    print_revocation,
     rotate_option,
     scope_option,
 )
@@ -142,11 +142,4 @@ def revoke(session: CommandSession, token_id: str, as_json: bool) -> None:
     from axis.services.systems.credentials import revoke_token
 
     changed = revoke_token(session.engine, token_id, get_utc_now())
-    if as_json:
-        print_json_object({"id": token_id, "changed": changed})
-    else:
-        print_message(
-            "{token_id}: {how}",
-            token_id=token_id,
-            how=translate("revoked") if changed else translate("already expired or revoked"),
-        )
+    print_revocation(token_id, changed=changed, as_json=as_json)

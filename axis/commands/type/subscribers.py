@@ -13,7 +13,7 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_json_object, print_message, print_result
-from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.renamed_options import RenamedOption, renamed_output_option
 from axis.commands.support.session import CommandSession
 from axis.durable import write_output_file
 from axis.formats.bounded import MAX_PACKAGE_FILE_BYTES, read_files
@@ -93,12 +93,7 @@ def decline(
     multiple=True,
     help="File to attach. Can be repeated.",
 )
-@click.option(
-    "--output",
-    "-o",
-    "out",
-    cls=RenamedOption,
-    formerly=["--out"],
+@renamed_output_option(
     type=click.Path(path_type=Path),
     help="Output file; default: standard output.",
 )

@@ -10,6 +10,7 @@ from adapters.tools.bench.commands.options import (
     BenchOutputOptions,
     add_output_options,
     add_server_options,
+    minutes_option,
     parse_connection_counts,
     report_results,
     run_on_servers,
@@ -49,12 +50,7 @@ if TYPE_CHECKING:
     default=True,
     help="Also measure the upload and download of a 50 MB package.",
 )
-@click.option(
-    "--minutes",
-    type=click.FloatRange(min=0.1),
-    help="Spread the load over this number of minutes. By default, the benchmark runs at full "
-    "speed.",
-)
+@minutes_option
 @click.option(
     "--communes",
     type=click.IntRange(2, 5000),

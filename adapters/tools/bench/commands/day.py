@@ -10,8 +10,10 @@ from adapters.tools.bench.commands.options import (
     BenchOutputOptions,
     add_output_options,
     add_server_options,
+    minutes_option,
     report_results,
     run_on_servers,
+    second_opinion_option,
 )
 from axis.commands.support.output import print_message
 
@@ -42,12 +44,7 @@ if TYPE_CHECKING:
     show_default=True,
     help="Maximum number of documents in transit at the same time.",
 )
-@click.option(
-    "--minutes",
-    type=click.FloatRange(min=0.1),
-    help="Spread the load over this number of minutes. By default, the benchmark runs at full "
-    "speed.",
-)
+@minutes_option
 @click.option(
     "--seed",
     default=1,
@@ -55,11 +52,7 @@ if TYPE_CHECKING:
     help="Random seed that determines the order of the documents.",
 )
 @add_server_options
-@click.option(
-    "--second-opinion/--no-second-opinion",
-    default=True,
-    help="Verify each signature with two independent implementations.",
-)
+@second_opinion_option
 @add_output_options("day")
 @click.pass_context
 def day(

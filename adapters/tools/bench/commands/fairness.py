@@ -10,6 +10,8 @@ from adapters.tools.bench.commands.options import (
     BenchOutputOptions,
     add_output_options,
     add_server_options,
+    circular_offices_option,
+    examiners_option,
     report_results,
     run_on_servers,
 )
@@ -26,12 +28,7 @@ if TYPE_CHECKING:
     "--circulars", default=40, show_default=True, help="Number of circulars to send to all offices."
 )
 @click.option("--large", default=60, show_default=True, help="Number of 10 MB documents to send.")
-@click.option(
-    "--offices",
-    default=3321,
-    show_default=True,
-    help="Number of offices that receive each circular.",
-)
+@circular_offices_option
 @click.option(
     "--every-ms",
     default=50,
@@ -39,13 +36,7 @@ if TYPE_CHECKING:
     help="Interval between urgent documents, in milliseconds.",
 )
 @click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
-@click.option(
-    "--examiners",
-    default=1,
-    show_default=True,
-    help="Number of validation processes per relay process. With 0, the relay validates packages "
-    "itself.",
-)
+@examiners_option
 @add_server_options
 @add_output_options("fairness")
 @click.pass_context

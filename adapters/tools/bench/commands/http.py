@@ -12,6 +12,8 @@ from adapters.tools.bench.commands.options import (
     BenchOutputOptions,
     add_output_options,
     add_server_options,
+    examiners_option,
+    measured_docs_option,
     parse_connection_counts,
     report_results,
     run_on_servers,
@@ -25,13 +27,7 @@ if TYPE_CHECKING:
 
 
 @click.command("http")
-@click.option(
-    "--docs",
-    type=click.IntRange(min=1),
-    default=1000,
-    show_default=True,
-    help="Number of packages per measurement.",
-)
+@measured_docs_option
 @click.option(
     "--size",
     default=5000,
@@ -44,13 +40,7 @@ if TYPE_CHECKING:
     show_default=True,
     help="Comma-separated list of connection counts to measure.",
 )
-@click.option(
-    "--examiners",
-    default=1,
-    show_default=True,
-    help="Number of validation processes per relay process. With 0, the relay validates packages "
-    "itself.",
-)
+@examiners_option
 @click.option(
     "--receipts",
     is_flag=True,
@@ -122,13 +112,7 @@ def http(
 
 
 @click.command("portal")
-@click.option(
-    "--docs",
-    type=click.IntRange(min=1),
-    default=1000,
-    show_default=True,
-    help="Number of packages per measurement.",
-)
+@measured_docs_option
 @add_server_options
 @add_output_options("portal")
 @click.pass_context

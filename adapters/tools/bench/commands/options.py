@@ -25,6 +25,38 @@ if TYPE_CHECKING:
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
+minutes_option = click.option(
+    "--minutes",
+    type=click.FloatRange(min=0.1),
+    help="Spread the load over this number of minutes. By default, the benchmark runs at full "
+    "speed.",
+)
+second_opinion_option = click.option(
+    "--second-opinion/--no-second-opinion",
+    default=True,
+    help="Verify each signature with two independent implementations.",
+)
+examiners_option = click.option(
+    "--examiners",
+    default=1,
+    show_default=True,
+    help="Number of validation processes per relay process. With 0, the relay validates packages "
+    "itself.",
+)
+circular_offices_option = click.option(
+    "--offices",
+    default=3321,
+    show_default=True,
+    help="Number of offices that receive each circular.",
+)
+measured_docs_option = click.option(
+    "--docs",
+    type=click.IntRange(min=1),
+    default=1000,
+    show_default=True,
+    help="Number of packages per measurement.",
+)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BenchOutputOptions:

@@ -11,8 +11,11 @@ from adapters.tools.bench.commands.options import (
     BenchOutputOptions,
     add_output_options,
     add_server_options,
+    circular_offices_option,
+    examiners_option,
     report_results,
     run_on_servers,
+    second_opinion_option,
 )
 from axis.commands.support.language import translate
 from axis.commands.support.output import print_message
@@ -36,13 +39,7 @@ if TYPE_CHECKING:
     help="Attachment size in bytes, after Base64 encoding.",
 )
 @click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
-@click.option(
-    "--examiners",
-    default=1,
-    show_default=True,
-    help="Number of validation processes per relay process. With 0, the relay validates packages "
-    "itself.",
-)
+@examiners_option
 @add_server_options
 @click.option("--pairs", default=1, show_default=True, help="Number of benchmark runs.")
 @click.option(
@@ -56,11 +53,7 @@ if TYPE_CHECKING:
     is_flag=True,
     help="Repeat the measurement for each number of relay processes from 1 to --workers.",
 )
-@click.option(
-    "--second-opinion/--no-second-opinion",
-    default=True,
-    help="Verify each signature with two independent implementations.",
-)
+@second_opinion_option
 @add_output_options("relay")
 @click.pass_context
 def relay(
@@ -116,13 +109,7 @@ def relay(
     "--pairs", default=3, show_default=True, help="Number of runs for each attachment size."
 )
 @click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
-@click.option(
-    "--examiners",
-    default=1,
-    show_default=True,
-    help="Number of validation processes per relay process. With 0, the relay validates packages "
-    "itself.",
-)
+@examiners_option
 @click.option(
     "--size",
     "sizes",
@@ -197,12 +184,7 @@ def floor(
     show_default=True,
     help="Number of circulars to send.",
 )
-@click.option(
-    "--offices",
-    default=3321,
-    show_default=True,
-    help="Number of offices that receive each circular.",
-)
+@circular_offices_option
 @click.option(
     "--systems",
     default=34,
