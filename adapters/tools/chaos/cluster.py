@@ -33,7 +33,12 @@ from adapters.tools.chaos.database_nodes import (
 )
 from adapters.tools.chaos.endpoint import SimulatedWebhookEndpoint, create_endpoint_certificate
 from adapters.tools.chaos.errors import ClusterError
-from adapters.tools.chaos.installation import SYSTEM_BY_COMMUNE, ChaosInstallation, prepare_offices
+from adapters.tools.chaos.installation import (
+    FAST_SCHEDULER,
+    SYSTEM_BY_COMMUNE,
+    ChaosInstallation,
+    prepare_offices,
+)
 from adapters.tools.chaos.network import EXTERNAL_ADDRESS, SimulatedMachine, SimulatedNetwork
 from adapters.tools.chaos.nodes import (
     START_TIMEOUT_S,
@@ -50,7 +55,6 @@ from axis.operations.embedded.errors import ServerCommandError
 from axis.sections import DoctorSettings
 from axis.services.offices.queries import load_current_directory
 from axis.settings import (
-    SchedulerSettings,
     Settings,
     WebhookSenderSettings,
 )
@@ -295,14 +299,7 @@ def _build_shared_settings(password: str, home: Path) -> Settings:
         courier=WebhookSenderSettings(
             allow=(f"{EXTERNAL_ADDRESS}/32",), lease_s=5, retry_first_s=1, retry_most_s=5
         ),
-        clock=SchedulerSettings(
-            interval_s=1,
-            untold_after_s=4,
-            unanswered_after_s=20,
-            retry_first_s=1,
-            retry_most_s=5,
-            tries=1000,
-        ),
+        clock=FAST_SCHEDULER,
     )
 
 

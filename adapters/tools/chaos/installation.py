@@ -47,6 +47,15 @@ from axis.workers.serve.supervise import ProcessSupervisor
 
 SENDER_CODE: Final = "H57.01"
 SENDER_SYSTEM: Final = "soak-sender"
+#: Retries come within seconds, and outlast any injected fault.
+FAST_SCHEDULER: Final = SchedulerSettings(
+    interval_s=1,
+    untold_after_s=4,
+    unanswered_after_s=20,
+    retry_first_s=1,
+    retry_most_s=5,
+    tries=1000,
+)
 _RECEIVE_METHODS: Final = (
     ReceiveMethod.POLL,
     ReceiveMethod.AMQP,
@@ -126,14 +135,7 @@ def run_soak_installation(home: Path) -> Iterator[SoakInstallation]:
                 retry_first_s=1,
                 retry_most_s=5,
             ),
-            clock=SchedulerSettings(
-                interval_s=1,
-                untold_after_s=4,
-                unanswered_after_s=20,
-                retry_first_s=1,
-                retry_most_s=5,
-                tries=1000,
-            ),
+            clock=FAST_SCHEDULER,
         )
         prepare_installation(settings)
         engine = open_engine(settings.database_url, pool_size=10)

@@ -20,7 +20,11 @@ from adapters.tools.chaos.errors import ClusterError
 from adapters.tools.chaos.network import SimulatedMachine
 from adapters.tools.chaos.shipped_files import read_shipped_file
 from axis.operations.embedded.lease import ProgramSpec, ServerLease
-from axis.operations.embedded.rabbitmq import find_epmd, find_erlang_path, find_rabbitmq
+from axis.operations.embedded.rabbitmq import (
+    build_node_environment,
+    find_epmd,
+    find_rabbitmq,
+)
 
 START_TIMEOUT_S: Final = 120.0
 SEARCH_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -176,23 +180,8 @@ class RabbitMQNode(ServerNode):
         ]
 
     def _build_environment(self) -> dict[str, str]:
-        folder = str(self.folder)
-        return {
-            "PATH": find_erlang_path(),
-            "HOME": f"{folder}/home",
-            "LANG": "C.UTF-8",
-            "LC_ALL": "C.UTF-8",
-            "ERL_CRASH_DUMP_BYTES": "0",
-            "RABBITMQ_CONFIG_FILE": f"{folder}/rabbitmq.conf",
-            "RABBITMQ_CONFIG_FILES": f"{folder}/conf.d",
-            "RABBITMQ_CONF_ENV_FILE": f"{folder}/environment.conf",
-            "RABBITMQ_ENABLED_PLUGINS_FILE": f"{folder}/enabled_plugins",
-            "RABBITMQ_GENERATED_CONFIG_DIR": f"{folder}/data/generated",
-            "RABBITMQ_LOG_BASE": f"{folder}/log",
-            "RABBITMQ_MNESIA_BASE": f"{folder}/data",
+        return build_node_environment(self.folder) | {
             "RABBITMQ_NODENAME": _get_node_name(self.machine),
-            "RABBITMQ_PID_FILE": f"{folder}/rabbitmq.pid",
-            "RABBITMQ_PLUGINS_EXPAND_DIR": f"{folder}/data/plugins",
             # One scheduler without busy waiting: three nodes share the cores of one machine.
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+S 1:1 +sbwt none",
             "RABBITMQ_USE_LONGNAME": "true",

@@ -48,7 +48,8 @@ def add_routing_rule_options(command: F) -> F:
             "--subunit",
             multiple=True,
             metavar="NAME=CODE",
-            help="Route documents addressed to the former sub-unit NAME to office CODE. Can be repeated.",
+            help="Route documents addressed to the former sub-unit NAME to office CODE. "
+            "Can be repeated.",
         ),
         click.option(
             "--document-type",

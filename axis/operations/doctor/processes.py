@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from axis.errors import AxisError
-from axis.operations.doctor import traffic
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.installation.process_failures import list_failures
 from axis.services.installation.system_clock import find_wrong_clock
 from axis.store.engine import transaction
+from axis.store.lock import is_role_lock_held
 
 
 def check_processes(context: CheckContext, findings: CheckFindings) -> None:
@@ -18,11 +18,16 @@ def check_processes(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def check_scheduler(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that the scheduler is running, and prefer its own reason if it is not."""
-    traffic.check_scheduler(context, findings)
+    """Check that the scheduler process (``axis clock``) is running, and report its own failure.
+
+    The scheduler retries and expires deliveries, and sends reminders and alerts.
+    """
+    runs = is_role_lock_held(context.engine, "clock")
+    findings.note(runs="yes" if runs else "no")
     if failures := find_failures(context, "clock"):
-        findings.troubles = [p for p in findings.troubles if p.code != "doctor.process-away"]
         findings.troubles += failures
+    elif not runs:
+        findings.add(AxisError("doctor.process-away", process="clock"))
 
 
 def find_failures(context: CheckContext, process: str = "") -> list[AxisError]:

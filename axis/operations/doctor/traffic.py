@@ -36,7 +36,6 @@ from axis.store.checks import (
 from axis.store.delivery_counts import count_unfetched_deliveries
 from axis.store.engine import transaction
 from axis.store.invariants import find_check_progress, find_next_position
-from axis.store.lock import is_role_lock_held
 from axis.store.notifications import select_systems_by_method
 from axis.store.peers import select_vxp_link_ids
 from axis.store.pending_packages import list_pending_packages
@@ -65,17 +64,6 @@ _MAX_PDF_CHECK_DELAY: Final = timedelta(hours=1)
 #: signxml's check pauses while the intake is busy, so it may fall behind for a while.
 _MAX_SIGNXML_DELAY_H: Final = 6
 _MAX_INVARIANT_DELAY_H: Final = 6
-
-
-def check_scheduler(context: CheckContext, findings: CheckFindings) -> None:
-    """Check that the scheduler process (``axis clock``) is running.
-
-    The scheduler retries and expires deliveries, and sends reminders and alerts.
-    """
-    runs = is_role_lock_held(context.engine, "clock")
-    findings.note(runs="yes" if runs else "no")
-    if not runs:
-        findings.add(AxisError("doctor.process-away", process="clock"))
 
 
 def check_deliveries(context: CheckContext, findings: CheckFindings) -> None:

@@ -119,6 +119,26 @@ def find_rabbitmq() -> Path:
     return _find_installation()[0]
 
 
+def build_node_environment(folder: Path) -> dict[str, str]:
+    """Return the environment variables that keep all files of a RabbitMQ node in a folder."""
+    return {
+        "PATH": find_erlang_path(),
+        "HOME": f"{folder}/home",
+        "LANG": "C.UTF-8",
+        "LC_ALL": "C.UTF-8",
+        "ERL_CRASH_DUMP_BYTES": "0",
+        "RABBITMQ_CONFIG_FILE": f"{folder}/rabbitmq.conf",
+        "RABBITMQ_CONFIG_FILES": f"{folder}/conf.d",
+        "RABBITMQ_CONF_ENV_FILE": f"{folder}/environment.conf",
+        "RABBITMQ_ENABLED_PLUGINS_FILE": f"{folder}/enabled_plugins",
+        "RABBITMQ_GENERATED_CONFIG_DIR": f"{folder}/data/generated",
+        "RABBITMQ_LOG_BASE": f"{folder}/log",
+        "RABBITMQ_MNESIA_BASE": f"{folder}/data",
+        "RABBITMQ_PID_FILE": f"{folder}/rabbitmq.pid",
+        "RABBITMQ_PLUGINS_EXPAND_DIR": f"{folder}/data/plugins",
+    }
+
+
 def find_erlang_path() -> str:
     """Return the PATH on which RabbitMQ's scripts find the Erlang that was installed with them.
 
@@ -372,27 +392,13 @@ class PrivateRabbitMQ(PrivateServer):
     def _build_environment(self, folder: Path) -> dict[str, str]:
         loopback = "-kernel inet_dist_use_interface {127,0,0,1}"
         # Without +MIscs and MALLOC_ARENA_MAX, Erlang reserves 2 GB, which "ulimit -v" may forbid.
-        return {
-            "PATH": find_erlang_path(),
-            "HOME": f"{folder}/home",
-            "LANG": "C.UTF-8",
-            "LC_ALL": "C.UTF-8",
-            "ERL_CRASH_DUMP_BYTES": "0",
+        return build_node_environment(folder) | {
             "ERL_EPMD_ADDRESS": "127.0.0.1",
             "ERL_EPMD_PORT": str(self._state["epmd"]),
             "MALLOC_ARENA_MAX": "2",
-            "RABBITMQ_CONFIG_FILE": f"{folder}/rabbitmq.conf",
-            "RABBITMQ_CONFIG_FILES": f"{folder}/conf.d",
-            "RABBITMQ_CONF_ENV_FILE": f"{folder}/environment.conf",
             "RABBITMQ_DIST_PORT": str(self._state["dist"]),
-            "RABBITMQ_ENABLED_PLUGINS_FILE": f"{folder}/enabled_plugins",
-            "RABBITMQ_GENERATED_CONFIG_DIR": f"{folder}/data/generated",
-            "RABBITMQ_LOG_BASE": f"{folder}/log",
-            "RABBITMQ_MNESIA_BASE": f"{folder}/data",
             "RABBITMQ_NODENAME": _NODE,
             "RABBITMQ_NODE_PORT": str(self._state["amqp"]),
-            "RABBITMQ_PID_FILE": f"{folder}/rabbitmq.pid",
-            "RABBITMQ_PLUGINS_EXPAND_DIR": f"{folder}/data/plugins",
             "RABBITMQ_SCRIPTS_DIR": "." if _has_whitespace(find_rabbitmq()) else "",
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": f"{loopback} +MIscs 256",
         }

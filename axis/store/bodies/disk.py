@@ -24,7 +24,7 @@ from axis.store.bodies.errors import (
     BodyStoreFullError,
     UploadGoneError,
 )
-from axis.store.bodies.store import READ_CHUNK_BYTES, StoredBody
+from axis.store.bodies.store import READ_CHUNK_BYTES, StoredBody, verify_chunks
 from axis.store.bodies.temporary_file import TemporaryFileWriter, translate_disk_errors
 from axis.trust.file_modes import restrict_to_owner
 
@@ -183,15 +183,10 @@ class DiskBodyStore:
             BodyMissingError: the body is not in the store.
             BodyCorruptError: the bytes do not match the digest.
         """
-        hasher, verifies = hashlib.sha256(), verify and start == 0
         with self._open_body(digest) as file:
             file.seek(start)
-            while chunk := _read_file(file, READ_CHUNK_BYTES):
-                if verifies:
-                    hasher.update(chunk)
-                yield chunk
-        if verifies and hasher.digest() != digest:
-            raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())
+            chunks = iter(lambda: _read_file(file, READ_CHUNK_BYTES), b"")
+            yield from verify_chunks(chunks, digest) if verify and start == 0 else chunks
 
     def check(self, digest: bytes) -> int:
         """Verify a body's digest without loading it into memory, and return its size in bytes.

@@ -31,7 +31,7 @@ from axis.store.bodies.errors import (
     BodyStoreFullError,
     UploadGoneError,
 )
-from axis.store.bodies.store import READ_CHUNK_BYTES, StoredBody
+from axis.store.bodies.store import READ_CHUNK_BYTES, StoredBody, verify_chunks
 from axis.store.bodies.temporary_file import TemporaryFileWriter, translate_disk_errors
 
 if TYPE_CHECKING:
@@ -181,13 +181,8 @@ class S3BodyStore:
         """
         if start and start >= self.get_size(digest):
             return
-        hasher, verifies = hashlib.sha256(), verify and start == 0
-        for chunk in self.stream_object(build_object_key(digest), start=start, missing=digest):
-            if verifies:
-                hasher.update(chunk)
-            yield chunk
-        if verifies and hasher.digest() != digest:
-            raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())
+        chunks = self.stream_object(build_object_key(digest), start=start, missing=digest)
+        yield from verify_chunks(chunks, digest) if verify and start == 0 else chunks
 
     def check(self, digest: bytes) -> int:
         """Verify a body's digest without loading it into memory, and return its size in bytes.

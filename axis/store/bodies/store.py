@@ -6,7 +6,8 @@ under the SHA-256 of its bytes, and reading it raises an error if they have chan
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+import hashlib
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,7 +17,7 @@ from uuid import UUID
 
 from axis.errors import AxisError
 from axis.store.bodies.disk_space import DiskSpaceGuard
-from axis.store.bodies.errors import BodyMissingError
+from axis.store.bodies.errors import BodyCorruptError, BodyMissingError
 
 #: The maximum size, in bytes, of the chunks in which a body is read.
 READ_CHUNK_BYTES: Final = 256 * 1024
@@ -270,3 +271,17 @@ def remove_unreferenced_body(bodies: BodyStore, digest: bytes, wall: Callable[[]
         return True
     bodies.remove(digest)
     return True
+
+
+def verify_chunks(chunks: Iterable[bytes], digest: bytes) -> Iterator[bytes]:
+    """Yield the chunks of a body, and compare their SHA-256 with ``digest`` after the last one.
+
+    Raises:
+        BodyCorruptError: the bytes do not match the digest.
+    """
+    hasher = hashlib.sha256()
+    for chunk in chunks:
+        hasher.update(chunk)
+        yield chunk
+    if hasher.digest() != digest:
+        raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())

@@ -12,6 +12,7 @@ from adapters.tools.bench.commands.options import (
     BenchOutputOptions,
     add_output_options,
     add_server_options,
+    attachment_size_option,
     examiners_option,
     measured_docs_option,
     parse_connection_counts,
@@ -28,12 +29,7 @@ if TYPE_CHECKING:
 
 @click.command("http")
 @measured_docs_option
-@click.option(
-    "--size",
-    default=5000,
-    show_default=True,
-    help="Attachment size in bytes, after Base64 encoding.",
-)
+@attachment_size_option
 @click.option(
     "--connections",
     default="16,1",

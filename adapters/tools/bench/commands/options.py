@@ -36,6 +36,12 @@ second_opinion_option = click.option(
     default=True,
     help="Verify each signature with two independent implementations.",
 )
+attachment_size_option = click.option(
+    "--size",
+    default=5000,
+    show_default=True,
+    help="Attachment size in bytes, after Base64 encoding.",
+)
 examiners_option = click.option(
     "--examiners",
     default=1,

@@ -11,6 +11,7 @@ from adapters.tools.bench.commands.options import (
     BenchOutputOptions,
     add_output_options,
     add_server_options,
+    attachment_size_option,
     circular_offices_option,
     examiners_option,
     report_results,
@@ -32,12 +33,7 @@ if TYPE_CHECKING:
     show_default=True,
     help="Number of packages to send.",
 )
-@click.option(
-    "--size",
-    default=5000,
-    show_default=True,
-    help="Attachment size in bytes, after Base64 encoding.",
-)
+@attachment_size_option
 @click.option("--workers", default=2, show_default=True, help="Number of relay processes.")
 @examiners_option
 @add_server_options
