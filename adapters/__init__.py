@@ -1,4 +1,9 @@
-"""Protocol adapters for eOffice systems, one package for each protocol; ``axis`` imports none."""
+"""The interfaces and applications that are built on ``axis``, which imports none of them.
+
+They are the protocol adapters and their gateway, the links to other axes, the web console, the
+office agent, the Python client, and the tools for demos, vendor tests, benchmarks and fault
+injection.
+"""
 
 from __future__ import annotations
 

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import re
+from graphlib import TopologicalSorter
 
+import grimp
 import pytest
 
 from tests.support.paths import CHECKOUT
@@ -22,6 +24,14 @@ def test_no_module_has_a_catch_all_name():
 
 def test_every_module_has_a_docstring():
     assert [name for name in _code() if not (CHECKOUT / name).read_text().startswith('"""')] == []
+
+
+def test_the_adapters_have_no_import_cycle():
+    """Imports inside functions count, and so do those for types, which import-linter ignores."""
+    graph = grimp.build_graph("adapters", cache_dir=None)
+    imports = {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
+    assert any(imports.values())
+    TopologicalSorter(imports).prepare()  # its CycleError names the modules
 
 
 def test_only_the_boundaries_catch_everything():
