@@ -16,6 +16,7 @@ from axis import VIETNAM_TIMEZONE
 from axis.directory.codes import guess_code_scheme, split_codes
 from axis.directory.values import CodeScheme
 from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time
+from axis.envelope.document_types import complete_document_type
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import DEFAULT_LIMITS
 from axis.envelope.unzip import choose_content_type
@@ -26,7 +27,6 @@ from axis.envelope.values import (
     DocumentEnvelope,
     DocumentId,
     DocumentNumber,
-    DocumentType,
     Envelope,
     EnvelopeOrganization,
     ManifestReference,
@@ -127,8 +127,8 @@ class PackageForm(_FormSection, frozen=True):
     document_id: str | None = None
     date: str | None = None
     place: str | None = None
-    document_type: int = 18
-    type_name: str = "Công văn"
+    document_type: int | None = None  #: by default, the code of ``type_name``
+    type_name: str | None = None  #: by default, the type that the notation states
     competence: str | None = None
     position: str | None = None
     content: str | None = None
@@ -349,7 +349,9 @@ def _build_document_envelope(
         document_id=DocumentId(named),
         code=code,
         promulgation_info=PromulgationInfo(place=form.place, promulgation_date=issued),
-        document_type=DocumentType(type=form.document_type, type_name=form.type_name),
+        document_type=complete_document_type(
+            f"{code.number}/{code.notation}", form.type_name, form.document_type
+        ),
         subject=_require_value(form, "subject"),
         signer_info=SignerInfo(
             full_name=_require_value(form, "signer"),

@@ -28,7 +28,6 @@ from adapters.agent.web.doubts import find_doubts
 from adapters.agent.web.drafts import Draft, DraftFields, list_drafts
 from adapters.agent.web.files import serve_document_file
 from adapters.agent.web.incoming import list_incoming_files
-from adapters.agent.web.labels import DOCUMENT_TYPES, derive_document_type
 from adapters.agent.web.listing import parse_day
 from adapters.agent.web.numbering import save_paper_entry
 from adapters.agent.web.progress import get_incoming_state
@@ -42,6 +41,7 @@ from adapters.agent.web.request import (
 from adapters.gateway.request_body import get_content_length, read_body_chunks
 from axis import VIETNAM_TIMEZONE
 from axis.durable import open_durably
+from axis.envelope.document_types import DOCUMENT_TYPES, derive_document_type
 from axis.envelope.limits import PackageLimits
 from axis.envelope.values import PRIORITY_LABELS, StatusCode
 from axis.errors import AxisError

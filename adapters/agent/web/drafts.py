@@ -21,8 +21,8 @@ from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.spool import AgentSpool, SendJob
 from adapters.agent.summary import DocumentSummary
 from adapters.agent.web.files import DocumentFile, list_document_files
-from adapters.agent.web.labels import DOCUMENT_TYPES, derive_document_type
 from axis.durable import create_folder, rename_patiently, sync_folder
+from axis.envelope.document_types import derive_document_type
 from axis.envelope.form import MAX_ISSUE_AHEAD
 from axis.errors import AxisError
 from axis.formats.days import is_plausible_date
@@ -200,8 +200,6 @@ def build_package_form(
         "due_date": fields.due_on,
         "reason": fields.reason,
     }
-    if fields.document_type in DOCUMENT_TYPES:
-        form["document_type"] = DOCUMENT_TYPES.index(fields.document_type) + 1
     if earlier is not None:
         form |= _refer_to(earlier, fields)
     return {key: value for key, value in form.items() if value}

@@ -26,11 +26,11 @@ from adapters.agent.web.compose import (
 )
 from adapters.agent.web.doubts import find_doubts
 from adapters.agent.web.drafts import Draft, DraftFields, build_package_form
-from adapters.agent.web.labels import find_type_in_number
 from adapters.agent.web.listing import find_office_names
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
 from axis.directory.listing import Entry
 from axis.envelope.composing import compose_package
+from axis.envelope.document_types import find_type_in_number
 from axis.envelope.form import describe_repairs, parse_form
 from axis.envelope.package import parse_package
 from axis.errors import AxisError

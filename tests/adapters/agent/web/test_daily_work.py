@@ -9,7 +9,8 @@ import pytest
 from playwright.sync_api import expect
 
 from adapters.agent.spool import SendJob
-from adapters.agent.web.labels import MailboxLabels, derive_document_type
+from adapters.agent.web.labels import MailboxLabels
+from axis.envelope.document_types import derive_document_type
 from axis.errors import AxisError
 from axis.trust.attachments import AttachmentReport, describe_signature
 from axis.trust.pdf.values import PdfSignature, SignatureReason

@@ -68,10 +68,10 @@ def test_the_recipient_reads_the_text_that_was_sent_in_any_way(clerks, world):
     (sender, receiver), chance = clerks, Random(5)
     expected = {str(n): (make_text(chance), make_text(chance)) for n in range(1, 21)}
     for number, (subject, signer) in expected.items():
-        form = {"number": f"{number}/CV", "subject": subject, "signer": signer}
+        form = {"number": f"{number}/QĐ-UBND", "subject": subject, "signer": signer}
         way = int(number) % 4
         if way == 0:
-            preview = sender.draft(recipients=H41, sign=form.pop("number"), **form)
+            preview = sender.draft(recipients=H41, sign=form.pop("number"), type_name="", **form)
             assert (
                 parse(preview)
                 .xpath("string(//*[@class='lead'])")
@@ -106,6 +106,10 @@ def test_the_recipient_reads_the_text_that_was_sent_in_any_way(clerks, world):
         for package in (path.read_bytes() for path in inbox.glob("*/*.edxml"))
     }
     assert read == {number: list(map(compose_letters, texts)) for number, texts in expected.items()}
+    assert {
+        tuple(read_element(path.read_bytes(), name) for name in ("Type", "TypeName"))
+        for path in inbox.glob("*/*.edxml")
+    } == {("2", "Quyết định")}
 
     drop(sender, "cu.pdf", PDF)
     drop(sender, "cu.toml", FORM.replace("thử nghiệm", "thö nghiÖm"))
