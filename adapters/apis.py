@@ -21,6 +21,7 @@ from adapters.enrollment import app as enrollment
 from adapters.gateway.health import make_health_app, make_readiness_app
 from adapters.gateway.installation import GatewayServices, open_gateway_services
 from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.public_ledger import create_ledger_app
 from adapters.gateway.serve import serve_asgi_apps
 from adapters.portal import app as portal
 from adapters.rest import app as rest
@@ -40,6 +41,7 @@ API_FACTORIES: Final[Mapping[str, ApiFactory]] = {
     "/ready": make_readiness_app,
     "/console": console.create_console_app,
     "/enroll": enrollment.create_enrollment_app,
+    "/ledger": create_ledger_app,
     "/XrdAdapter": portal.make_app,
     "/vxp": vxp.make_app,
     # Clients configured with a host but no path call the VXP operations at the root.

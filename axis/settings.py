@@ -171,6 +171,7 @@ class GatewaySettings(SettingsSection, frozen=True):
     quota: str = "100000/day"  #: quota of packages for one system
     quota_bytes: int = 200 * 1024 * 1024 * 1024  #: bytes that one system may submit in a day
     limits_store: str = "memory://"  #: rate limit counters; ``redis://…`` needs the redis extra
+    publish_ledger: bool = False  #: let anyone read the public logs at ``/ledger/NUMBER``
 
     @property
     def prefix(self) -> str:

@@ -44,6 +44,11 @@ _PENDING_KEY: Final = ".recovery-key"
 @click.option("--admins", metavar="NAME,NAME", help="Accounts of the first two administrators.")
 @add_trust_options
 @click.option(
+    "--publish-ledger/--no-publish-ledger",
+    default=None,
+    help="Let anyone download the ledger's public entries, or stop that. A running axis restarts.",
+)
+@click.option(
     "--database-url",
     envvar="AXIS_DATABASE_URL",
     help="Use this PostgreSQL database instead of creating one. Default: AXIS_DATABASE_URL.",
@@ -68,6 +73,7 @@ def setup(
     no_backup: bool,
     rebuild_rabbitmq: bool = False,
     recovery_key: Path | None = None,
+    publish_ledger: bool | None = None,
     **given: str | None,
 ) -> None:
     """Set up the axis on a machine that has the Debian package.
@@ -93,7 +99,10 @@ def setup(
                 _upgrade(has_backup=not no_backup)
                 return
             _give_out_recovery_key(_configure(given), recovery_key)
-            _start(settings := machine.read_settings(), may_rebuild=rebuild_rabbitmq)
+            if publish_ledger is not None:
+                settings_file.save_ledger_publication(is_published=publish_ledger)
+            settings = machine.read_settings()
+            _start(settings, may_rebuild=rebuild_rabbitmq, must_restart=publish_ledger is not None)
     except OSError as error:
         raise AxisError("setup.program-failed", command="axis", reason=str(error)) from error
     print_message("checking the installation")
@@ -220,7 +229,7 @@ def _release_pending_key() -> None:
     pending.unlink()
 
 
-def _start(settings: Settings, *, may_rebuild: bool) -> None:
+def _start(settings: Settings, *, may_rebuild: bool, must_restart: bool) -> None:
     from axis.commands.console import print_credentials
     from axis.operations.setup import (
         administrators,
@@ -255,6 +264,8 @@ def _start(settings: Settings, *, may_rebuild: bool) -> None:
     rabbitmq.refill_queues(settings, _print_lost_accounts)
     anchors.install_pending()
     print_message("starting the axis")
+    if must_restart:
+        upgrade.restart_gateway()
     upgrade.enable_process_units()
     machine.wait_until_running()
     if nginx.is_behind_local_proxy(settings):
@@ -338,6 +349,11 @@ def _print_summary(settings: Settings) -> None:
         print_line(f"  {path}")
     print_result("Offices check their receipts with this verifier key:")
     print_line(f"  {machine.run_program(machine.PROGRAM, 'ledger', 'key').splitlines()[0]}")
+    if settings.gateway.publish_ledger:
+        url = settings.gateway.url.rstrip("/")
+        print_result("Anyone can verify the ledger at {url}/ledger/YEAR.", url=url)
+    else:
+        print_result("To let anyone verify the ledger online, run `axis setup --publish-ledger`.")
     _warn_of_local_backup(settings.path(settings.backup.path))
     print_result(
         "Administrators run all further commands in /srv/axis, under their own accounts. Give a "

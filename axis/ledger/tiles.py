@@ -8,6 +8,7 @@ way.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy
 from functools import lru_cache, partial
@@ -19,6 +20,7 @@ from axis.ledger.merkle import HASH_BYTES, build_tree_levels
 TILE_WIDTH: Final = 256
 TILE_HEIGHT: Final = 8  #: tree levels per tile
 _LENGTH_BYTES: Final = 2
+_TILE_PATH: Final = r"tile/(?:entries|(\d))/((?:x\d{3}/){0,6}\d{3})(?:\.p/(\d{1,3}))?"
 
 
 class LedgerTile(NamedTuple):
@@ -35,9 +37,23 @@ class LedgerTile(NamedTuple):
         partial = "" if self.width == TILE_WIDTH else f".p/{self.width}"
         return f"tile/{level}/{_format_tile_index(self.number)}{partial}"
 
+    @property
+    def min_log_size(self) -> int:
+        """The number of entries that a log needs to have this tile."""
+        return (self.number * TILE_WIDTH + self.width) << TILE_HEIGHT * (self.level or 0)
+
 
 #: Returns the bytes of a tile; raises its own error if the tile does not exist.
 TileReader = Callable[[LedgerTile], bytes]
+
+
+def parse_tile_path(path: str) -> LedgerTile | None:
+    """Return the tile that has exactly this path, or None if there is none."""
+    if not (parts := re.fullmatch(_TILE_PATH, path)):
+        return None
+    level, number = int(parts[1]) if parts[1] else None, int(re.sub(r"\D", "", parts[2]))
+    tile = LedgerTile(level, number, int(parts[3] or TILE_WIDTH))
+    return tile if tile.path == path and 0 < tile.width <= TILE_WIDTH else None
 
 
 def iter_new_tiles(size: int, old: int = 0) -> Iterator[LedgerTile]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import logging
-import re
 import shutil
 from contextlib import suppress
 from pathlib import Path
@@ -15,7 +14,7 @@ from axis.ledger.checkpoint import parse_checkpoint
 from axis.ledger.locate import TrustedTiles
 from axis.ledger.merkle import hash_leaf
 from axis.ledger.note import ED25519, VerifierKey, parse_note
-from axis.ledger.tiles import TILE_WIDTH, LedgerTile, parse_bundle, split_tile
+from axis.ledger.tiles import parse_bundle, parse_tile_path, split_tile
 from axis.operations.backup import files
 from axis.operations.backup.folder import BackupFolder
 from axis.privileges import act_as
@@ -62,14 +61,10 @@ def repair_ledger(backup: BackupFolder, database_url: str) -> None:
 
 
 def _is_signed_tile(own: Path, saved: Path, name: str) -> bool:
-    if not (parts := re.fullmatch(r"tile/(?:entries|(\d+))/([x\d/]+)(?:\.p/(\d+))?", name)):
+    if (tile := parse_tile_path(name)) is None:
         return False
-    level, number = int(parts[1] or 0), int(re.sub(r"\D", "", parts[2]))
-    tile, content = (
-        LedgerTile(level, number, int(parts[3] or TILE_WIDTH)),
-        (own / name).read_bytes(),
-    )
-    if parts[1]:
+    level, number, content = tile.level or 0, tile.number, (own / name).read_bytes()
+    if tile.level is not None:
         hashes = split_tile(tile, content)
     else:
         hashes = [hash_leaf(entry) for entry in parse_bundle(content, tile.width)]

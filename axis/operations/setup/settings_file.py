@@ -14,6 +14,7 @@ import msgspec
 
 from axis.directory.provinces import PROVINCE_TILES
 from axis.errors import AxisError
+from axis.formats.forms import edit_settings
 from axis.operations.backup import confirmation
 from axis.operations.backup.folder import hold_folder_lock
 from axis.operations.setup.answers import build_name
@@ -69,6 +70,12 @@ def add_backup_folder(backup: Path) -> None:
     content = f'{before}\n[backup]\npath = "{backup}"\n{after}'.encode()
     parse_settings(content, {}, source=str(CONFIG))
     _save(content)
+
+
+def save_ledger_publication(*, is_published: bool) -> None:
+    """Set ``[gateway] publish_ledger``, and keep the other settings and the comments."""
+    changes = {"gateway": {"publish_ledger": is_published}}
+    _save(edit_settings(CONFIG.read_bytes(), changes, code="settings.invalid", source=str(CONFIG)))
 
 
 def replace_settings(text: str) -> None:

@@ -32,6 +32,7 @@ from axis.operations.setup.machine import (
     is_successful,
     read_settings,
     run_program,
+    start_unit,
 )
 from axis.operations.setup.rabbitmq import UNIT, LocalBroker
 from axis.operations.setup.servers import find_cluster, is_local_broker
@@ -51,6 +52,12 @@ def list_process_units() -> list[str]:
     listed = run_program("systemctl", "list-units", "--plain", "--state=active,activating", "axis*")
     names = {*listed.split(), *(link.name for link in LOCAL_UNITS.glob("*.wants/axis*"))}
     return sorted(name for name in names if any(fnmatch(name, p) for p in _PROCESS_UNITS))
+
+
+def restart_gateway() -> None:
+    """Restart the units that run a gateway, so that they read the settings again."""
+    for unit in ("axis.service", "axis@gateway.service"):
+        start_unit(unit, "try-restart")
 
 
 def enable_process_units() -> None:

@@ -8,7 +8,14 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.merkle import build_tree_levels, hash_leaf
-from axis.ledger.tiles import TILE_HEIGHT, TILE_WIDTH, LedgerTile, encode_bundle, split_tile
+from axis.ledger.tiles import (
+    TILE_HEIGHT,
+    TILE_WIDTH,
+    LedgerTile,
+    encode_bundle,
+    parse_tile_path,
+    split_tile,
+)
 from axis.services.ledger.signing import get_tile_folder
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
@@ -73,6 +80,26 @@ class LogTiles:
         if tile.level is None:
             return known + encode_bundle(leaves)
         return known + b"".join(map(hash_leaf, leaves))
+
+    def read_public_file(self, path: str) -> bytes | None:
+        """Return the checkpoint or a tile that it covers, or None if there is no such file."""
+        if path == "checkpoint":
+            note = self.read_checkpoint()
+            return None if note is None else note.encode()
+        tile = parse_tile_path(path)
+        try:
+            return self.read(tile) if tile and self._is_signed(tile.min_log_size) else None
+        except AxisError as error:
+            if error.code != "ledger.tile-missing":
+                raise
+            return None
+
+    def _is_signed(self, size: int) -> bool:
+        if size <= self._folder.read_size():
+            return True
+        with open_read_connection(self._engine) as connection:
+            last = find_last_checkpoint(connection, self._log)
+        return last is not None and size <= last.size
 
 
 def require_recent_folder(folder: TileFolder, size: int) -> None:
