@@ -15,6 +15,8 @@ import adapters  # noqa: F401  adds its part of the catalogue
 from axis import manual
 from axis.commands.support.language import translate
 from axis.errors import AxisError, load_error_catalogue
+from axis.settings import Settings
+from axis.workers.serve.prepare import write_running_settings
 from tests.project.pages import REFERENCE
 
 ROOT = manual.SOURCE_FOLDER
@@ -67,3 +69,24 @@ def test_package_refers_to_its_installed_manual(
 def test_checkout_refers_to_its_sources_and_its_built_site() -> None:
     assert manual.resolve_manual_references("docs/audit.md") == "docs/audit.md"
     assert manual.resolve_manual_references("docs/limits.md").startswith("var/site/limits.html")
+
+
+def test_the_settings_file_of_a_wheel_needs_no_checkout(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(manual, "SOURCE_FOLDER", tmp_path)
+    text = write_running_settings(Settings(home=str(tmp_path))).read_text()
+    assert "settings.html" in text
+    assert "./run" not in text
+
+
+def test_only_code_that_detects_a_checkout_names_its_script() -> None:
+    exempt = ("axis/manual.py", "adapters/tools/demo/")
+    found = [
+        str(path.relative_to(ROOT))
+        for folder in ("axis", "adapters", "deploy/systemd", "deploy/nginx", "deploy/cluster")
+        for path in (ROOT / folder).rglob("*")
+        if path.is_file() and path.suffix != ".pyc"
+        if re.search(rb"(?<!``)\./run\b", path.read_bytes())  # a docstring may quote it
+    ]
+    assert not [name for name in found if not name.startswith(exempt)]
