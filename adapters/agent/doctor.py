@@ -21,8 +21,8 @@ from adapters.agent.folders import AgentFolders, remove_path, write_file_atomica
 from adapters.agent.log_file import describe_error
 from adapters.agent.outbox import count_folder_entries
 from adapters.agent.restore import find_restore_notice
-from adapters.agent.run import OfficeAgent
 from adapters.agent.sending import list_unsent_items
+from adapters.agent.services import AgentServices as OfficeAgent
 from adapters.agent.settings import load_agent_settings
 from adapters.agent.spool import OPEN_JOB_STATES, SendJob, SpooledDelivery
 from adapters.agent.trust_refresh import refresh_own_trust
@@ -253,9 +253,10 @@ def _check_backup(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
         state = load_backup_state(agent, spool)
     if notes := [get_message_and_hint(error, lang) for error in found if error]:
         text, hint = ("; ".join(texts) for texts in zip(*notes, strict=True))
-        outcome: CheckOutcome = "warning" if found[0] or state.folder else "ok"  # it is optional
         codes = tuple(error.code for error in found if error)
-        return AgentCheckResult(check="backup", outcome=outcome, text=text, hint=hint, codes=codes)
+        return AgentCheckResult(
+            check="backup", outcome="warning", text=text, hint=hint, codes=codes
+        )
     off = _say(lang, "đã tắt", "switched off")
     text = f"{state.folder}: {state.made_at:%d/%m/%Y %H:%M}" if state.made_at else off
     return AgentCheckResult(check="backup", outcome="ok", text=text)

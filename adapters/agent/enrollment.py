@@ -102,7 +102,16 @@ def read_bundle(path: Path) -> AgentEnrollmentBundle:
     except OSError as error:
         reason = error.strerror or "unreadable"
         raise AxisError("agent.bundle", path=str(path), reason=reason) from error
-    return read_form(AgentEnrollmentBundle, data, code="agent.bundle", source=str(path))
+    return decode_bundle(data, str(path))
+
+
+def decode_bundle(data: bytes, source: str) -> AgentEnrollmentBundle:
+    """Parse the content of the file named ``source``, or raise ``agent.bundle``."""
+    try:
+        return read_form(AgentEnrollmentBundle, data, code="agent.bundle", source=source)
+    except AxisError as error:
+        # Nobody writes a bundle by hand, so advice on its syntax or keys would mislead.
+        raise AxisError("agent.bundle", problem="agent.bundle-content", source=source) from error
 
 
 def enroll_office(

@@ -19,7 +19,12 @@ from typing import Final, Literal
 import msgspec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-from adapters.agent.enrollment import AgentEnrollmentBundle, ExistingCredentials, enroll_office
+from adapters.agent.enrollment import (
+    AgentEnrollmentBundle,
+    ExistingCredentials,
+    decode_bundle,
+    enroll_office,
+)
 from adapters.agent.errors import ApprovalPendingError
 from adapters.agent.folders import AgentFolders, remove_path
 from adapters.agent.log_file import describe_error
@@ -33,7 +38,6 @@ from adapters.client.errors import ProblemError, UnreachableError
 from adapters.web.uploads import UploadedFile
 from axis.durable import create_folder
 from axis.errors import AxisError, Lang
-from axis.formats.forms import read_form
 from axis.proxy import parse_proxy_setting
 from axis.services.installation.key_files import replace_private_file
 from axis.structs import prepare_struct_type
@@ -338,7 +342,7 @@ def find_chosen_token(choice: ChosenTokenKey) -> tuple[Pkcs11TokenSettings, Cert
 
 def parse_bundle(file: UploadedFile) -> AgentEnrollmentBundle:
     """Parse an uploaded bundle, or raise ``agent.bundle``."""
-    return read_form(AgentEnrollmentBundle, file.content, code="agent.bundle", source=file.name)
+    return decode_bundle(file.content, file.name)
 
 
 def _check_certificate(certificate: Certificate) -> None:

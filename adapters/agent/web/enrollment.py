@@ -63,7 +63,9 @@ def _show_page(
 
 def _start(pending: PendingEnrollment, request: MailboxRequest) -> Response:
     try:
-        bundle, proxy = _get_file(request, "bundle"), _get_secret(request, "proxy").strip()
+        # The bundle's parser refuses an empty or oversized file by its name.
+        bundle = request.files.get("bundle") or _get_file(request, "bundle")
+        proxy = _get_secret(request, "proxy").strip()
         pending.start(bundle, _read_key_choice(request), lang=request.lang, proxy=proxy)
     except AxisError as error:
         log.warning("the enrollment cannot start", extra=describe_error(error))

@@ -88,6 +88,7 @@ def test_an_office_enrols_and_documents_reach_it(
     office.send(until=lambda: bool(office.names("sent")) and not office.names("outbox"))
     well = call(None, "agent", "doctor", "--folder", str(home), "--json")
     found = {row["check"]: row["outcome"] for row in rows(well)}
+    assert found.pop("backup") == "warning"  # no folder has been chosen yet
     assert set(found.values()) == {"ok"}, well.output
     assert well.exit_code == 0
 
@@ -105,11 +106,11 @@ def test_an_office_behind_a_proxy_enrols_and_sends_every_request_through_it(
         assert call(None, *words).exit_code == 0
         assert proxy.requests == [f"POST {world.url}/enroll"] * 2
         doctor = ("agent", "doctor", "--folder", str(home), "--json")
-        assert {row["outcome"] for row in rows(call(None, *doctor))} == {"ok"}
+        assert [r["check"] for r in rows(call(None, *doctor)) if r["outcome"] != "ok"] == ["backup"]
         proxy.status = 407
         result = call(None, *doctor)
     failed = {row["check"] for row in rows(result) if row["outcome"] != "ok"}
-    assert failed == {"trust", "axis", "clock", "log"}
+    assert failed == {"trust", "axis", "clock", "log", "backup"}
     assert (proxy.url in result.output, "s3cr3t" in result.output) == (True, False)
 
 

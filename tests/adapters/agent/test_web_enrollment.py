@@ -61,7 +61,7 @@ def test_a_clerk_sees_each_failure_and_starts_again(
     with open_enrollment(browser, tmp_path / "xa") as (page, pending):
         other.touch()
         submit(page, other)
-        expect_error(page, "agent.enrollment-file")
+        expect_error(page, "agent.bundle")
         page.click("a[href$='/?source=file']")
         page.set_input_files("[name=certificate]", bundle)
         submit(page, bundle)

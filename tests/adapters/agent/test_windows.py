@@ -95,7 +95,8 @@ def test_an_agent_enrols_receives_and_sends(world: Running, config: Path, tmp_pa
     contents = {path.read_bytes() for path in came.iterdir()}
     assert {name.encode() for name in NAMES} <= contents
     checks = run("doctor", "--json")
-    assert {row["outcome"] for row in rows(checks)} == {"ok"}, checks.stdout
+    problems = {row["check"]: row["outcome"] for row in rows(checks) if row["outcome"] != "ok"}
+    assert problems == {"backup": "warning"}, checks.stdout
 
 
 def test_every_module_of_the_agent_and_the_console_templates_can_be_imported() -> None:

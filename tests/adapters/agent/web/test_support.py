@@ -27,9 +27,10 @@ from adapters.agent.web.enrollment import build_enrollment_routes
 from adapters.agent.web.server import serve_mailbox
 from adapters.agent.web.sessions import create_signin_link
 from axis.errors import AxisError
+from axis.formats.forms import MAX_FORM_BYTES
 from axis.trust.keys import load_key
 from axis.trust.pki import issue_certificate
-from tests.adapters.agent.commands import UNSERVED, bundle_of, call, listed
+from tests.adapters.agent.commands import UNSERVED, bundle_of, call, listed, rows
 from tests.adapters.console.conftest import browser
 from tests.support.agent import Office, open_office
 from tests.support.chromium import check_page
@@ -289,3 +290,50 @@ def test_a_clerk_moves_the_enrolled_key_to_a_token_in_a_browser(
         page.wait_for_selector("html[lang=en] form[action$='/support/undo']")
         check_page(page, "mailbox-support-failing")
         assert (agent.uses_typed_pin, agent.needs_pin) == (True, False)
+
+
+def test_the_page_and_the_command_name_any_wrong_bundle(tmp_path: Path) -> None:
+    contents = {
+        "offices.csv": "mã,tên\nH41,Nghệ An\n".encode(),
+        "letter.pdf": PDF,
+        "letter.docx": b"PK\3\4" + bytes(30),
+        "agent.toml": b'office = "H41"',
+        "receipt.json": b'{"url": 1}',
+        "office.der": bytes(range(256)),
+        "empty.toml": b"",
+        "large.txt": b"a" * (MAX_FORM_BYTES + 1),
+    }
+    pending = PendingEnrollment(tmp_path / "web")
+    (places := pending.places).prepare()
+    with (
+        serve_mailbox(places, build_enrollment_routes(pending)) as url,
+        httpx.Client(base_url=url, headers={"origin": url}, timeout=60) as http,
+    ):
+        http.get(create_signin_link(places))
+        form = parse(http.get("/")).xpath("//*[@name='form']/@value")[0]
+        for name, content in contents.items():
+            expected = AxisError("agent.bundle-content", source=name).refusal
+            page = http.post("/enroll", data={"form": form}, files={"bundle": (name, content)})
+            shown = parse(page).xpath("string(//*[@id='error'])")
+            assert expected.text("vi") in shown
+            assert expected.hint("vi") in shown
+            (file := tmp_path / name).write_bytes(content)
+            error = call(
+                None, "agent", "enroll", str(file), "--folder", str(tmp_path / "xa")
+            ).exception
+            assert (error.code, error.refusal.hint("en")) == ("agent.bundle", expected.hint("en"))
+
+
+@pytest.mark.parametrize(("days", "backup"), [(7, "warning"), (0, "ok")])
+def test_the_page_shows_the_outcomes_of_the_doctor(world, tmp_path, days, backup) -> None:
+    office = open_office(tmp_path / "office", world, H41, "nghean", backup_days=days, **QUICK)
+    with open_mailbox(office.home) as clerk:
+        page = parse(clerk.http.get("/support"))
+        printed = rows(call(None, "agent", "doctor", "--folder", str(office.home), "--json"))
+    outcomes = {"state-confirmed": "ok", "state-held": "warning", "state-failed": "wrong"}
+    shown = {
+        row.get("data-check"): outcomes[row.xpath("string(td/span/@class)").split()[-1]]
+        for row in page.xpath("//tr[@data-check]")
+    }
+    assert shown == {row["check"]: row["outcome"] for row in printed}
+    assert shown["backup"] == backup
