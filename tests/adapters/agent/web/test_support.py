@@ -311,6 +311,7 @@ def test_the_page_and_the_command_name_any_wrong_bundle(tmp_path: Path) -> None:
     ):
         http.get(create_signin_link(places))
         form = parse(http.get("/")).xpath("//*[@name='form']/@value")[0]
+        assert get_error(http.post("/enroll", data={"form": form})) == "agent.enrollment-file"
         for name, content in contents.items():
             expected = AxisError("agent.bundle-content", source=name).refusal
             page = http.post("/enroll", data={"form": form}, files={"bundle": (name, content)})
