@@ -260,6 +260,8 @@ def acts(
         for act in iter_limited(recorded, limit)
     ]
     print_rows(rows, as_json=as_json, columns=("at", "command", "description"))
+    if document:
+        print_message("changes to offices and systems are not listed; axis trace shows reroutings")
 
 
 @click.command

@@ -16,6 +16,7 @@ import sqlalchemy as sa
 from axis.delivery.selection import Selection
 from axis.delivery.states import OperatorAction
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
+from axis.ledger.events import LedgerEvent
 from axis.services.accounts.access_log import build_related_filter
 from axis.services.accounts.admin_actions import list_admin_actions
 from axis.services.search.selection import SelectionResolver
@@ -72,7 +73,7 @@ def _build_document_test(
         deliveries = list_package_deliveries(connection, ids)
         entries = list_package_entries(connection, ids)
         entries = scope.filter_entries(entries, packages, deliveries) if scope else entries
-        causes = set(_find_causes(connection, entries))
+        causes = {*_find_causes(connection, entries), *_find_purges(connection, entries)}
     keys = {str(key) for key in (*ids, *(delivery.id for delivery in deliveries))}
     keys |= {package.digest.hex() for package in packages}
 
@@ -106,3 +107,13 @@ def _find_causes(connection: sa.Connection, entries: Sequence[StoredLedgerEntry]
             if (who, action.why) == (values["who"], values["why"]) and action.at < end:
                 yield action.id
                 break
+
+
+def _find_purges(connection: sa.Connection, entries: Sequence[StoredLedgerEntry]) -> Iterator[UUID]:
+    """Yield for each deletion of content the last ``axis purge`` that was recorded before it."""
+    leaves = (parse_leaf(entry.leaf) for entry in entries)
+    # These entries name no account. Only that command writes them, with the time of its start.
+    for time in {leaf.time for leaf in leaves if leaf.event == LedgerEvent.BODY_PURGE}:
+        end = datetime.fromisoformat(time) + timedelta(milliseconds=1)
+        for action in select_admin_actions(connection, command="purge", until=end, limit=1):
+            yield action.id

@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime, timedelta
+
+import sqlalchemy as sa
+
 from adapters.console.admin import approvals
+from axis.store.engine import transaction
+from axis.store.tables.delivery import PACKAGE
 from tests.adapters.console.sent import HOA_SON
 from tests.commands.questions import open_desk
 from tests.support.documents import H14, H41
@@ -43,6 +49,26 @@ def test_a_document_selects_the_actions_that_named_or_changed_it(sqlite_engine, 
     assert {row["package_id"] for row in readings} == {str(first), str(second)}
 
 
+def test_a_document_selects_only_the_purge_that_deleted_its_content(sqlite_engine, tmp_path):
+    desk = open_desk(sqlite_engine, tmp_path)
+    assert desk.rows("purge --yes --why early")[0]["recorded"] == 0
+    with transaction(sqlite_engine) as connection:
+        refused = connection.scalar(sa.select(PACKAGE.c.id).where(~PACKAGE.c.accepted))
+        long_ago = datetime.now(UTC) - timedelta(days=100)
+        connection.execute(sa.update(PACKAGE).values(decided_at=long_ago))
+    assert desk.rows("purge --yes --why due")[0]["recorded"] == 1
+    assert desk.rows("purge --yes --why late")[0]["recorded"] == 0
+
+    assert [row["why"] for row in desk.rows("admin acts --document", str(refused))] == ["due"]
+    assert desk.rows("admin acts --document 7816/VPCP-TTĐT") == []
+
+
+def test_a_selection_by_document_points_to_the_trace_for_reroutings(sqlite_engine, tmp_path):
+    desk = open_desk(sqlite_engine, tmp_path)
+    assert "axis trace" in desk.run("admin acts --document 7816/VPCP-TTĐT --json").stderr
+    assert "axis trace" not in desk.run("admin acts").stderr
+
+
 def test_the_page_filters_actions_within_the_province_and_says_when_it_is_cut(country, monkeypatch):
     nation, own = country.sign_in("quoc-gia"), country.sign_in("op-a")
     shared = str(country.send("H41.1", "H41.2", system="sys-a"))
@@ -58,6 +84,8 @@ def test_the_page_filters_actions_within_the_province_and_says_when_it_is_cut(co
     assert list_authors(nation, document=shared) == ["op-quoc-gia", "op-a"]
     assert list_authors(own, document=shared) == list_authors(nation, by="OP-A") == ["op-a"]
     assert list_authors(nation, until="1/1/2020") == []
+    assert own.get("/admin/actions", document=shared).find("//*[@id='reroutings']")
+    assert not own.get("/admin/actions", document="").find("//*[@id='reroutings']")
     foreign = own.get("/admin/actions", document=str(country.secret_ids[0]))
     assert (foreign.codes, SECRET in foreign.text) == (["document.unknown"], False)
     for name in ("op-quoc-gia", "op-quoc-gi"):
