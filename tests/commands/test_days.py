@@ -20,6 +20,11 @@ def test_a_day_is_taken_in_every_usual_form() -> None:
             DATE_PARAM_TYPE.convert(text, None, None)
 
 
+def test_the_help_does_not_restrict_a_day_to_one_format() -> None:
+    command = click.Command("report", params=[click.Option(["--from"], type=DATE_PARAM_TYPE)])
+    assert "--from DAY" in command.get_help(click.Context(command))
+
+
 def test_a_length_of_time_is_taken_in_words_too() -> None:
     for text in ("2h", "2 H", "2 giờ", "120m", "120 phút"):
         assert DurationParamType().convert(text, None, None) == timedelta(hours=2)

@@ -22,6 +22,10 @@ class DateParamType(click.DateTime):
     A longer period stands for its first day, and in ``--until`` for its last day.
     """
 
+    def get_metavar(self, param: click.Parameter, ctx: click.Context) -> str:
+        """Return the placeholder in the help, which names no format because many are accepted."""
+        return "DAY"
+
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> datetime:
