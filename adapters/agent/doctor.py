@@ -22,7 +22,7 @@ from adapters.agent.log_file import describe_error
 from adapters.agent.outbox import count_folder_entries
 from adapters.agent.restore import find_restore_notice
 from adapters.agent.sending import list_unsent_items
-from adapters.agent.services import AgentServices as OfficeAgent
+from adapters.agent.services import AgentServices
 from adapters.agent.settings import load_agent_settings
 from adapters.agent.spool import OPEN_JOB_STATES, SendJob, SpooledDelivery
 from adapters.agent.trust_refresh import refresh_own_trust
@@ -64,12 +64,12 @@ def run_agent_checks(home: Path, lang: Lang | None = None) -> Iterator[AgentChec
     except AxisError as error:
         yield _build_failed_result("settings", error, lang or "vi")
         return
-    agent = OfficeAgent(home)
+    agent = AgentServices(home)
     for name in _CHECKS:
         yield _run_check(name, agent, lang or settings.lang)
 
 
-def check_running_agent(agent: OfficeAgent, lang: Lang) -> list[AgentCheckResult]:
+def check_running_agent(agent: AgentServices, lang: Lang) -> list[AgentCheckResult]:
     """Run all checks at once with the agent's own key and login, and report any that is late."""
     calls = {
         name: _get_call(agent, agent.settings, lang, name).start(
@@ -91,7 +91,7 @@ def _get_call(*_identity: Hashable) -> BackgroundCall[AgentCheckResult]:
     return BackgroundCall("check")
 
 
-def _run_check(name: str, agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _run_check(name: str, agent: AgentServices, lang: Lang) -> AgentCheckResult:
     try:
         return _CHECKS[name](agent, lang)
     except AxisError as error:
@@ -110,12 +110,12 @@ def _say(lang: Lang, vi: str, en: str) -> str:
     return vi if lang == "vi" else en
 
 
-def _check_settings(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_settings(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     text = f"{agent.settings.office} → {redact_address(agent.settings.url)}"
     return AgentCheckResult(check="settings", outcome="ok", text=text)
 
 
-def _check_folders(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_folders(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     places: AgentFolders = agent.places
     for folder in (places.outbox, places.sent, places.rejected, places.inbox, places.bytes):
         probe = folder / ".doctor"
@@ -131,7 +131,7 @@ def _check_folders(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
     return AgentCheckResult(check="folders", outcome=outcome, text=text)
 
 
-def _check_spool(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_spool(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool:
         result = spool.check_integrity()
     outcome: CheckOutcome = "ok" if result == "ok" else "wrong"
@@ -139,7 +139,7 @@ def _check_spool(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
     return AgentCheckResult(check="spool", outcome=outcome, text=text)
 
 
-def _check_key(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_key(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     login = agent.token_login
     if login is not None:
         login.check_token()  # only the running agent is logged in, so the key cannot be tried
@@ -160,7 +160,7 @@ def _describe_validity(left: timedelta, lang: Lang) -> str:
     return _say(lang, "còn hiệu lực {} ngày", "valid for {} more days").format(left.days)
 
 
-def _check_trust_store(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_trust_store(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     folder = agent.places.home / agent.settings.trust
     agent.fetch_revocation_lists()
     failure = None
@@ -179,7 +179,7 @@ def _check_trust_store(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
     return AgentCheckResult(check="trust", outcome="ok", text=text)
 
 
-def _check_api_access(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_api_access(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool, agent.create_client(spool, patience_s=_PATIENCE_S) as client:
         me = client.me()
     missing = {"send", "receive"} - set(me.scopes)
@@ -196,7 +196,7 @@ def _check_api_access(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
     return AgentCheckResult(check="axis", outcome=outcome, text=text)
 
 
-def _check_clock_skew(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_clock_skew(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool, agent.create_client(spool, patience_s=_PATIENCE_S) as client:
         options = dict(client.setup.options())
     try:
@@ -212,14 +212,14 @@ def _check_clock_skew(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
     return AgentCheckResult(check="clock", outcome=outcome, text=text.format(skew.total_seconds()))
 
 
-def _check_ledger(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_ledger(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool, agent.create_client(spool, patience_s=_PATIENCE_S) as client:
         checkpoint = client.checkpoint()
     text = f"{checkpoint.origin}: {checkpoint.size} {_say(lang, 'bản ghi', 'entries')}"
     return AgentCheckResult(check="log", outcome="ok", text=text)
 
 
-def _check_backlog(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_backlog(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool:
         jobs, deliveries = spool.count_by_state(SendJob), spool.count_by_state(SpooledDelivery)
     suspect = deliveries.get("suspect", 0)
@@ -236,7 +236,7 @@ def _check_backlog(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
     return AgentCheckResult(check="waiting", outcome="warning" if suspect else "ok", text=text)
 
 
-def _check_outbox_files(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_outbox_files(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool:
         _, blocked = list_unsent_items(agent.places, spool)
     counts = count_folder_entries(agent.places)
@@ -247,7 +247,7 @@ def _check_outbox_files(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
     return _build_warning("files", text, blocked[0].error, lang)
 
 
-def _check_backup(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
+def _check_backup(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool:
         found = find_restore_notice(spool), find_backup_problem(agent, spool, datetime.now(UTC))
         state = load_backup_state(agent, spool)
@@ -274,7 +274,7 @@ def _build_failed_result(check: str, error: AxisError, lang: Lang) -> AgentCheck
     return AgentCheckResult(check=check, outcome="wrong", text=text, hint=note.hint, codes=codes)
 
 
-_CHECKS: Final[dict[str, Callable[[OfficeAgent, Lang], AgentCheckResult]]] = {
+_CHECKS: Final[dict[str, Callable[[AgentServices, Lang], AgentCheckResult]]] = {
     "settings": _check_settings,
     "folders": _check_folders,
     "spool": _check_spool,
