@@ -50,12 +50,7 @@ def save_hourly_traffic(connection: sa.Connection, hour: datetime, *, now: datet
     """Compute and store the traffic counts of one hour, replacing any earlier counts."""
     connection.execute(sa.delete(TRAFFIC).where(TRAFFIC.c.hour == hour))
     connection.execute(sa.delete(TRAFFIC_HOUR).where(TRAFFIC_HOUR.c.hour == hour))
-    in_hour = sa.and_(
-        PACKAGE.c.decided_at >= hour,
-        PACKAGE.c.decided_at < hour + HOUR,
-        PACKAGE.c.kind.in_(select_type_roles(connection).letters),
-        PACKAGE.c.accepted,
-    )
+    in_hour = sa.and_(_is_document_since(connection, hour), PACKAGE.c.decided_at < hour + HOUR)
     # The current level of an office is used, even if its level was different in that hour.
     levels = (
         sa.select(OFFICE_STANDING.c.office_id, sa.func.min(OFFICE_STANDING.c.level).label("level"))
@@ -106,6 +101,27 @@ def save_hourly_traffic(connection: sa.Connection, hour: datetime, *, now: datet
         )
     )
     connection.execute(sa.insert(TRAFFIC_HOUR).values(hour=hour, counted_at=now))
+
+
+def count_current_buckets(connection: sa.Connection, *, since: datetime) -> list[tuple[int, int]]:
+    """Return each bucket with its count since a time, from the records and not the stored hours."""
+    is_selected = _is_document_since(connection, since)
+    deliveries = (
+        sa.select(_build_bucket_expression(connection).label("bucket"))
+        .join_from(PACKAGE, DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
+        .where(is_selected, DELIVERY.c.state != DeliveryState.REDIRECTED.value)
+        .subquery()
+    )
+    query = sa.union_all(
+        sa.select(deliveries.c.bucket, sa.func.count()).group_by(deliveries.c.bucket),
+        sa.select(sa.literal(DOCUMENTS_BUCKET), sa.func.count()).where(is_selected),
+    )
+    return [(bucket, count) for bucket, count in connection.execute(query)]
+
+
+def _is_document_since(connection: sa.Connection, since: datetime) -> sa.ColumnElement[bool]:
+    letters = select_type_roles(connection).letters
+    return sa.and_(PACKAGE.c.decided_at >= since, PACKAGE.c.kind.in_(letters), PACKAGE.c.accepted)
 
 
 def list_counted_hours(connection: sa.Connection, *, since: datetime) -> dict[datetime, datetime]:

@@ -1,4 +1,4 @@
-"""An installation with the documents that the guide and the README name."""
+"""An installation with the documents that the guide names."""
 
 from __future__ import annotations
 

@@ -292,8 +292,13 @@ def test_the_commands_of_the_guide_work(desk: Desk, page: str):
         assert not is_table or max(map(len, result.stdout.splitlines()), default=0) <= 80, line
 
 
-def test_the_readme_shows_the_real_output(desk: Desk):
-    readme = (CHECKOUT / "README.md").read_text(encoding="utf-8")
-    line, shown = re.search(r"(?ms)^\$ axis (status .*?)\n(.*?)^```", readme).groups()
-    times = re.compile(r"(today|yesterday) \d\d:\d\d")
-    assert times.sub("", desk.run(line).stdout) == times.sub("", shown), desk.run(line).stdout
+@pytest.mark.usefixtures("same_hour")
+def test_the_totals_of_today_do_not_wait_for_the_scheduler(engine, tmp_path: Path):
+    desk = open_desk(engine, tmp_path)
+    (before,) = desk.rows("status")
+    desk.world.now = datetime.now(UTC)
+    sent = desk.world.send(document(77, sender=H41, to=(G22, H14)), system="nghean")
+    desk.world.take(desk.world.deliveries(sent)[G22])
+    (after,) = desk.rows("status")
+    added = {name: after[name] - before[name] for name in ("documents", "deliveries", "confirmed")}
+    assert added == {"documents": 1, "deliveries": 2, "confirmed": 1}

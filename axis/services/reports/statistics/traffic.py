@@ -29,6 +29,7 @@ from axis.store.statistics import (
     IN_PROGRESS_BUCKET,
     BacklogSample,
     TrafficCount,
+    count_current_buckets,
     count_refusals_by_code,
     estimate_percentile,
     find_peak_backlog,
@@ -109,11 +110,11 @@ class TrafficOverview:
 
 
 def count_traffic_of_today(engine: sa.Engine, now: datetime) -> tuple[TrafficTotals, int]:
-    """Return today's totals as in the overview, and the number of refused packages."""
+    """Return today's totals up to this moment, and the number of refused packages."""
     today, totals = _get_start_of_day(now), TrafficTotals()
     with transaction(engine) as connection:
-        for row in list_daily_traffic(connection, since=today, until=now):
-            totals.add(row)
+        for bucket, count in count_current_buckets(connection, since=today):
+            totals.add_bucket(bucket, count)
         return totals, sum(count for _, count in count_refusals_by_code(connection, since=today))
 
 
