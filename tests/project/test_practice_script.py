@@ -16,7 +16,7 @@ from click.testing import CliRunner
 
 from axis.settings import Settings
 from axis.trust.pki import KeyKind, init_authority, issue_certificate_files
-from axis.workers.serve.prepare import prepare_installation
+from axis.workers.serve.prepare import prepare_installation, write_running_settings
 from cli import axis
 from tests.support.paths import CHECKOUT
 
@@ -28,11 +28,11 @@ def create_checkout(folder: Path) -> Path:
     for name in ("clients", "var/log"):
         (folder / name).mkdir()
     shutil.copy(CHECKOUT / "clients" / "practice.sh", folder / "clients")
-    # The script only checks that a server runs; its commands work on the database.
-    (home / "serve.pid").write_text(str(os.getpid()))
-    (folder / "var" / "log" / "serve.log").touch()
+    # The script's commands work on the database, so no server has to run.
+    write_running_settings(Settings(home=str(home)))
     (folder / "run").write_text(
-        f'#!/bin/sh\nshift\nexec {shlex.quote(sys.executable)} -m cli "$@"\n'
+        '#!/bin/sh\n[ "$1" = axis ] || exec echo "$AXIS_HOME"\n'
+        f'shift\nexec {shlex.quote(sys.executable)} -m cli "$@"\n'
     )
     (folder / "run").chmod(0o755)
     return home

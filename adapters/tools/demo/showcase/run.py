@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import logging
+import os
 import shutil
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping
@@ -51,7 +52,8 @@ from axis.settings import (
 from axis.workers.serve.prepare import prepare_installation, write_running_settings
 
 HISTORY_DAYS: Final = 14
-#: This file marks a folder as a showcase's, and is locked while the showcase runs.
+#: This file marks a folder as a showcase's, and is locked while the showcase runs. It holds
+#: the process ID, by which a checkout's commands find the showcase.
 _LOCK_FILE: Final = "showcase.lock"
 _CONSOLE_SETTINGS: Final = ConsoleSettings(
     operator="Trung tâm vận hành Trục (dữ liệu mô phỏng – simulated data)",
@@ -257,4 +259,6 @@ def claim_folder(home: Path) -> Iterator[None]:
                 shutil.rmtree(path)
             else:
                 path.unlink()
+        lock.truncate(0)
+        print(os.getpid(), file=lock, flush=True)
         yield
