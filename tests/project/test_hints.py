@@ -81,7 +81,7 @@ def test_the_settings_file_of_a_wheel_needs_no_checkout(
 
 
 def test_only_code_that_detects_a_checkout_names_its_script() -> None:
-    exempt = ("axis/manual.py", "adapters/tools/demo/")
+    exempt = ("axis/manual.py", "adapters/tools/demo/command.py")
     found = [
         str(path.relative_to(ROOT))
         for folder in ("axis", "adapters", "deploy/systemd", "deploy/nginx", "deploy/cluster")

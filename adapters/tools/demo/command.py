@@ -89,7 +89,6 @@ def demo(
     import time
 
     from adapters.tools.demo.axes.run import run_two_axes_demo
-    from adapters.tools.demo.evidence import get_evidence_page
     from adapters.tools.demo.run import run_demo
     from adapters.tools.demo.types.run import run_message_types_demo
 
@@ -137,12 +136,31 @@ def demo(
     )
     click.echo(_format_next_steps(vietnamese=vietnamese))
     if not (types or two_axes):
-        click.echo(
-            "\nmở trang chứng cứ của văn bản chỉ đạo bằng trình duyệt:"
-            if vietnamese
-            else "\nopen the directive's evidence page in a browser (it has a button for English):"
-        )
-        print_line(f"  {get_evidence_page(home)}")
+        _print_files(home, vietnamese=vietnamese)
+
+
+def _print_files(home: Path, *, vietnamese: bool) -> None:
+    """Name the files that the demo leaves."""
+    from adapters.tools.demo import questions
+    from adapters.tools.demo.evidence import get_evidence_page
+
+    folder = questions.get_audit_folder(home)
+    files = {
+        folder / questions.AUDIT_FILE: ("the audit file", "tệp kiểm toán"),
+        folder / questions.WORKBOOK_FILE: ("its workbook", "bảng tính của tệp kiểm toán"),
+        folder / questions.VERIFIER_FILE: (
+            "verifies the audit file in a browser, with the fingerprint above",
+            "xác minh tệp kiểm toán trên trình duyệt bằng mã vân tay ở trên",
+        ),
+        get_evidence_page(home): (
+            "the directive's evidence page (it has a button for English)",
+            "trang chứng cứ của văn bản chỉ đạo",
+        ),
+    }
+    click.echo("\ncác tệp có thể mở:" if vietnamese else "\nfiles to open:")
+    width = max(len(str(path)) for path in files)
+    for path, labels in files.items():
+        print_line(f"  {path!s:{width}}  {labels[vietnamese]}")
 
 
 def _format_next_steps(*, vietnamese: bool) -> str:

@@ -11,10 +11,8 @@ from pathlib import Path
 from adapters.tools.demo.installation import DemoAxis
 from adapters.tools.demo.steps import DemoReporter
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
 from axis.services.audit.evidence.container import PAGE_PATH
 from axis.services.audit.evidence.create import create_evidence_package
-from axis.services.audit.evidence.summary import summarize_documents
 from axis.services.audit.evidence.verify import verify_evidence
 from axis.services.ledger.signing import get_tile_folder, load_log_signer
 from axis.services.ledger.status import LedgerStatus, get_ledger_status
@@ -57,7 +55,7 @@ def get_evidence_page(home: Path) -> Path:
 
 
 def export_evidence(axis: DemoAxis, document: str, folder: Path, teller: DemoReporter) -> None:
-    """Verify the evidence file of a document, print its summary and extract it into a folder.
+    """Verify the evidence file of a document, and extract it into a folder.
 
     Raises:
         AxisError: the evidence cannot be created or is invalid.
@@ -70,16 +68,9 @@ def export_evidence(axis: DemoAxis, document: str, folder: Path, teller: DemoRep
     statement = verify_evidence(content, keys).statement
     teller.check(
         statement is not None and not statement.unsigned_entries,
-        "the evidence was verified with only the ledger's public key, and states this outcome:",
-        "gói chứng cứ được xác minh chỉ bằng khóa công khai của sổ cái và ghi nhận kết quả sau:",
+        "the evidence was verified with only the ledger's public key",
+        "gói chứng cứ được xác minh chỉ bằng khóa công khai của sổ cái",
     )
-    for line in summarize_documents(statement, teller.lang) if statement else ():
-        teller.print_note(f"  {line}")
-    codes = BilingualText(
-        en="(03 and 15 are the national standard's codes for these statuses)",
-        vi="(03 và 15 là mã của các trạng thái này theo quy chuẩn quốc gia)",
-    )
-    teller.print_note(f"  {codes.in_language(teller.lang)}")
     with zipfile.ZipFile(io.BytesIO(content)) as container:
         container.extractall(folder)
 

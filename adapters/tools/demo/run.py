@@ -1,4 +1,4 @@
-"""Run the demo, which starts servers, sends documents, verifies the ledger and exports evidence."""
+"""Run the demo, which starts servers, sends documents, and then queries and audits them."""
 
 from __future__ import annotations
 
@@ -19,6 +19,12 @@ from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.country import SYSTEMS
 from adapters.tools.demo.evidence import export_evidence, get_evidence_page, verify_ledger
 from adapters.tools.demo.installation import DemoAxis
+from adapters.tools.demo.questions import (
+    DemoTerminal,
+    export_audit_file,
+    get_audit_folder,
+    show_status,
+)
 from adapters.tools.demo.sample_packages import DIRECTIVE_CODE, SamplePackageBuilder
 from adapters.tools.demo.sending import DemoOffices
 from adapters.tools.demo.signed_documents import show_signed_documents
@@ -52,13 +58,14 @@ def run_demo(
 
     With a ``door`` of :data:`CHANNELS`, every document is sent by that protocol.
     Without a ``broker_url``, which names an empty virtual host, the demo starts its own RabbitMQ.
-    If all checks pass, the evidence of the directive is left at :func:`get_evidence_page`.
+    If all checks pass, the evidence of the directive is left at :func:`get_evidence_page`, and
+    the audit file in :func:`get_audit_folder`.
 
     Raises:
         NoRabbitMQError: there is no RabbitMQ on this machine.
     """
     evidence_folder = get_evidence_page(home).parent
-    for folder in (home, evidence_folder):
+    for folder in (home, evidence_folder, get_audit_folder(home)):
         shutil.rmtree(folder, ignore_errors=True)
     home.mkdir(parents=True)
     reporter = DemoReporter(lang, echo)
@@ -115,6 +122,17 @@ def run_demo(
                 "8. Người kiểm tra xuất gói chứng cứ về việc gửi, nhận văn bản chỉ đạo",
             )
             export_evidence(axis, DIRECTIVE_CODE.sign, evidence_folder, reporter)
+            terminal = DemoTerminal(home, reporter)
+            reporter.print_heading(
+                "9. An administrator asks where the report and the directive are",
+                "9. Quản trị viên tra cứu tình trạng của báo cáo và văn bản chỉ đạo",
+            )
+            show_status(terminal)
+            reporter.print_heading(
+                "10. The auditor exports everything as one file, and verifies it",
+                "10. Người kiểm tra xuất toàn bộ nhật ký thành một tệp và xác minh tệp đó",
+            )
+            export_audit_file(terminal)
     return reporter.wrong
 
 

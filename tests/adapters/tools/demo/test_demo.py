@@ -12,12 +12,14 @@ from hashlib import sha256
 from itertools import product
 from pathlib import Path
 
+import openpyxl
 import pytest
 from click.testing import CliRunner
 from lxml import etree
 
 from adapters.tools.demo.axes.run import run_two_axes_demo
 from adapters.tools.demo.evidence import get_evidence_page
+from adapters.tools.demo.questions import get_audit_folder
 from adapters.tools.demo.run import CHANNELS, run_demo
 from adapters.tools.demo.sample_packages import SamplePackageBuilder
 from adapters.tools.demo.steps import DemoReporter
@@ -53,6 +55,7 @@ def test_the_demo_succeeds_and_its_directive_passes_through_aio_pika_and_signxml
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     record_library_calls(monkeypatch, tmp_path / "calls")
+    monkeypatch.setenv("AXIS_DATABASE_URL", f"sqlite:///{tmp_path}/other.db")  # must be ignored
     # Uses the real samples if available; the tests by protocol below use generated packages.
     samples = Path(os.environ["TEST_SHARED"]) / "data" / "edxml"
     lines: list[str] = []
@@ -73,6 +76,12 @@ def test_the_demo_succeeds_and_its_directive_passes_through_aio_pika_and_signxml
     assert _list_evidence_numbers(tmp_path / "demo") == ["7816/VPCP-TTĐT"]
     for code in ("envelope.truncated", "recipient.unknown", "signature.digest-mismatch"):
         assert code in told
+    monkeypatch.chdir(get_audit_folder(tmp_path / "demo"))
+    verify = re.search(r"\$ axis (audit verify .*)", told)[1]
+    assert not (tmp_path / "other.db").exists()
+    assert CliRunner().invoke(axis, verify).exit_code == 0
+    rows = [row for sheet in openpyxl.load_workbook("audit.xlsx") for row in sheet.values]
+    assert {"7816/VPCP-TTĐT", "12/BC-UBND"} <= {cell for row in rows for cell in row}
     assert not processes_below(tmp_path)
 
 
