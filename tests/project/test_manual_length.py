@@ -52,6 +52,12 @@ def test_all_guides_together_have_under_30000_words():
     assert sum(map(count_words, guides)) < 30_000
 
 
+def test_the_whole_english_manual_has_under_70000_words():
+    pages = set(CHECKOUT.glob("docs/**/*.md")) - set(CHECKOUT.glob("docs/vi/*.md"))
+    pages |= {CHECKOUT / name for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md")}
+    assert sum(len(page.read_text(encoding="utf-8").split()) for page in pages) < 70_000
+
+
 def test_the_first_signed_document_takes_ten_simple_commands():
     commands = [command for _, command in list_first_commands()]
     assert len(commands) == 10

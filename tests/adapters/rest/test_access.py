@@ -98,7 +98,7 @@ async def _without_proof(gateway: Gateway) -> set[tuple[int, str, str]]:
 
 
 async def test_a_system_sees_nothing_of_another(gateway: Gateway):
-    """Threats 20 and 24: another system's ids get the same answer as unknown ids."""
+    """Another system's ids get the same answer as unknown ids."""
     signed = gateway.axis.sign("000.00.00.G22", package(document(to=(H14,))))
     sent = (await gateway.of("vpcp").post("/v1/packages", content=signed, headers=EDXML)).json()
     package_id, delivery_id = sent["package_id"], sent["recipients"][0]["delivery_id"]
