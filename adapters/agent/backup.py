@@ -20,6 +20,7 @@ from unicodedata import normalize
 import msgspec
 from cryptography.fernet import Fernet
 
+from adapters.agent.document_folders import list_outlying_folders
 from adapters.agent.folders import (
     AgentFolders,
     is_link,
@@ -63,6 +64,7 @@ class BackupLabel(msgspec.Struct, frozen=True, kw_only=True):
     made_at: datetime
     settings: dict[str, Any] = {}  #: those that differ from the defaults and outlast an enrollment
     skipped: list[str] = []  #: the files that could not be read
+    staff_folders: list[str] = []  #: the top-level folders with documents that staff have created
 
 
 class _Pipe(io.RawIOBase):
@@ -104,6 +106,7 @@ def iter_backup(
             # Each step of the agent moves content from left to right, so none of it is missed.
             yield from add(places.home, list_files(places.bytes))
             filed = {path.name for each in (places.inbox, places.sent) for path in each.iterdir()}
+            outlying = list_outlying_folders(places.home)
             snapshot = Path(folder, SPOOL_MEMBER)
             snapshot.parent.mkdir()
             with (
@@ -119,10 +122,18 @@ def iter_backup(
                 if name in ("inbox", "sent"):
                     paths = (p for p in paths if filed & set(p.relative_to(places.home).parts[1:2]))
                 yield from add(places.home, paths)
+            # Only documents are taken from other folders, because those may also hold keys.
+            for path in outlying:
+                yield from add(places.home, list_files(path))
+            tops = {_name_member(path, places.home).partition("/")[0] for path in outlying}
             changed = list_changed_settings(settings)
             values = {k: v for k, v in changed.items() if k not in _ENROLLMENT_SETTINGS}
             label = BackupLabel(
-                office=settings.office, made_at=made_at, settings=values, skipped=skipped
+                office=settings.office,
+                made_at=made_at,
+                settings=values,
+                skipped=skipped,
+                staff_folders=sorted(tops),
             )
             archive.writestr(LABEL_MEMBER, msgspec.json.encode(label))
             if password is not None:
@@ -160,11 +171,15 @@ def list_files(path: Path) -> Iterator[Path]:
         yield path
 
 
+def _name_member(path: Path, home: Path) -> str:
+    return os.fsencode(path.relative_to(home).as_posix()).decode(errors="backslashreplace")
+
+
 def _add_files(
     archive: zipfile.ZipFile, pipe: _Pipe, skipped: list[str], home: Path, paths: Iterable[Path]
 ) -> Iterator[bytes]:
     for path in paths:
-        member = os.fsencode(path.relative_to(home).as_posix()).decode(errors="backslashreplace")
+        member = _name_member(path, home)
         if member in archive.NameToInfo:
             continue
         try:

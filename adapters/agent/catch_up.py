@@ -5,10 +5,11 @@ from __future__ import annotations
 import io
 import json
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from itertools import takewhile
+from pathlib import Path
 from typing import Any, Final
 
 import msgspec
@@ -16,10 +17,12 @@ from msgspec.structs import replace
 
 from adapters.agent.arrivals import follow_mailbox_item
 from adapters.agent.compose import queue_send_job, read_saved_envelope, save_package
+from adapters.agent.file_names import make_safe_file_name
 from adapters.agent.folders import AgentFolders, remove_path
 from adapters.agent.register import DocumentRegister, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.client import Client, Submission, flows
+from adapters.client.documents import download_file, list_document_files
 from adapters.client.errors import ProblemError
 from axis.delivery.ids import derive_package_id
 from axis.delivery.status_rules import ANSWER_STATUSES
@@ -78,8 +81,31 @@ def catch_up(spool: AgentSpool, places: AgentFolders, client: Client) -> None:
             else:
                 name = (sent.sign or str(sent.package_id)).replace("/", "-")
                 job = SendJob(id=sent.package_id.hex, name=name, document_id=sent.document_id)
+                job = replace(job, is_recovered=True)
                 queue_send_job(spool, places, _mark_accepted(spool, job, sent))
     spool.set_value(PENDING_KEY, None)
+
+
+@contextmanager
+def fetch_sent_attachments(
+    spool: AgentSpool, places: AgentFolders, client: Client, job: SendJob, taken: Collection[str]
+) -> Iterator[dict[str, Path]]:
+    """Download a sent package's attachments to temporary files, keyed by names not in ``taken``."""
+    files: dict[str, Path] = {}
+    with places.open_scratch_folder() as folder:
+        with _note_unavailable(spool):
+            path = f"/v1/packages/{job.package_id}"
+            for number, each in enumerate(client.run(list_document_files(path)), 1):
+                target = folder / str(number)  # a full name could exceed the path limit of Windows
+                client.run(download_file(f"{path}/files/{number}", each, target))
+                name = make_safe_file_name(
+                    each.file_name,
+                    otherwise="tep",
+                    taken=[*taken, *files],
+                    most=places.max_name_length,
+                )
+                files[name] = target
+        yield files
 
 
 def _is_same_system(spool: AgentSpool, system_id: str) -> bool:

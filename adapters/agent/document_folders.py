@@ -99,6 +99,15 @@ def read_folder_id(folder: Path) -> str | None:
     return None
 
 
+def list_outlying_folders(home: Path) -> list[Path]:
+    """Return the documents' folders that staff have moved out of the agent's main folders."""
+    names = (*(note for note, _ in _NOTES.values()), *AGENT_PACKAGE_NAMES)
+    scanner = FolderScanner(
+        home, lambda folder: any((folder / name).is_file() for name in names), (*_NOTES, "suspect")
+    )
+    return [Path(path) for path in scanner.scan(time.time())]
+
+
 class _FolderIndex:
     """The last known folders of each identifier, which all threads of an agent share."""
 

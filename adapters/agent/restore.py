@@ -58,6 +58,7 @@ from axis.durable import (
 from axis.errors import AxisError
 from axis.formats.forms import resolve_saved_path
 from axis.privileges import act_as_caller
+from axis.trust.file_modes import restrict_to_owner_and_group
 
 _RESTORED_KEY: Final = "restored from"
 _ARCHIVE_ERRORS: Final = (zipfile.BadZipFile, zlib.error, KeyError, RuntimeError, EOFError)
@@ -115,7 +116,8 @@ def restore_mailbox(
                 label = decode_record(data, BackupLabel) if data else _infer_label(spool)
                 sealed = archive.read(members[KEYS_MEMBER]) if KEYS_MEMBER in members else None
                 has_keys = _restore_settings(places, label, sealed, password)
-                known = tuple(f"{name}/" for name in SAVED_FOLDERS)
+                _create_staff_folders(places, label.staff_folders)
+                known = tuple(f"{name}/" for name in (*SAVED_FOLDERS, *label.staff_folders))
                 names = {n for n in members if n.startswith(known)} - set(label.skipped)
                 _extract(archive, {name: members[name] for name in names}, places.home)
                 for name in (name for name in names if not name.startswith(known[0])):
@@ -195,6 +197,18 @@ def _restore_settings(
         values = label.settings | {"office": label.office}
         write_durably(places.state / RESTORED_SETTINGS_NAME, msgspec.json.encode(values))
     return False
+
+
+def _create_staff_folders(places: AgentFolders, names: list[str]) -> None:
+    """Create the staff's top-level folders, which must not be the agent's private ones."""
+    home = places.home.resolve()
+    for name in names:
+        folder = (home / name).resolve()
+        if folder.parent != home or folder in (home / "keys", home / "trust", home / ".agent"):
+            raise zipfile.BadZipFile
+        if not folder.exists():
+            create_folder(folder)
+            restrict_to_owner_and_group(folder)
 
 
 def _hold_back_unsent(places: AgentFolders, spool: AgentSpool) -> AxisError | None:

@@ -20,7 +20,7 @@ import os
 import shutil
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
@@ -28,6 +28,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from adapters.agent import staff_notes
+from adapters.agent.catch_up import fetch_sent_attachments
 from adapters.agent.compose import (
     build_staff_note,
     create_send_job,
@@ -350,9 +351,14 @@ class OutboxSender:
                 job = replace(job, target=name)
                 self._spool.put(job)
             assert job.target is not None  # noqa: S101  set above
-            create_folder_atomically(
-                filed or folder / job.target, files, making=self._places.staging
-            )
+            with ExitStack() as stack:
+                if job.is_recovered and job.state == "accepted" and not filed:
+                    files |= stack.enter_context(
+                        fetch_sent_attachments(self._spool, self._places, self._client, job, files)
+                    )
+                create_folder_atomically(
+                    filed or folder / job.target, files, making=self._places.staging
+                )
         self._remove_source_files(job)
         reason = job.told if job.state == "refused" else None  # the problem has been resolved
         with self._spool.transaction():

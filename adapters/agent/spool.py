@@ -133,6 +133,7 @@ class SendJob(msgspec.Struct, frozen=True, kw_only=True):
     accepted_at: datetime | None = None  #: by the clock of the axis
     is_resubmitted: bool = False  #: whether it was queued again because the axis had lost it
     is_resend: bool = False  #: whether it then repeats a deliberate resend, and is not a repair
+    is_recovered: bool = False  #: whether it came back from the axis after a mailbox restore
     is_lost: bool = False  #: whether the axis has lost it, and it cannot be resubmitted
     repairs: tuple[str, ...] = ()  #: sentences that tell staff how their form was corrected
 

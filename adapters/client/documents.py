@@ -149,15 +149,24 @@ def read_document(path: str, folder: Path) -> RequestFlow[Document]:
     for number, listed in enumerate(document.attachments, 1):
         target = folder / path.rpartition("/")[2] / Path(listed.file_name).name
         create_folder(target.parent)
-        with open_durably(target) as file:
-            yield ClientRequest(
-                method="GET", path=f"{path}/files/{number}", sink=DownloadSink(file)
-            )
-            file.seek(0)
-            hasher = hashlib.sha256()
-            while piece := file.read(1 << 18):
-                hasher.update(piece)
-            if (got := hasher.hexdigest()) != listed.sha256:
-                raise AxisError("client.digest-mismatch", expected=listed.sha256, got=got)
+        yield from download_file(f"{path}/files/{number}", listed, target)
         saved.append(msgspec.structs.replace(listed, saved_as=str(target)))
     return msgspec.structs.replace(document, attachments=saved)
+
+
+def download_file(path: str, listed: DocumentFile, target: Path) -> RequestFlow[None]:
+    """Save the attachment at an API path, or raise ``client.digest-mismatch``."""
+    with open_durably(target) as file:
+        yield ClientRequest(method="GET", path=path, sink=DownloadSink(file))
+        file.seek(0)
+        hasher = hashlib.sha256()
+        while piece := file.read(1 << 18):
+            hasher.update(piece)
+        if (got := hasher.hexdigest()) != listed.sha256:
+            raise AxisError("client.digest-mismatch", expected=listed.sha256, got=got)
+
+
+def list_document_files(path: str) -> RequestFlow[Sequence[DocumentFile]]:
+    """Return the attachments at an API path, without waiting for their signature reports."""
+    response = yield ClientRequest(method="GET", path=f"{path}/header")
+    return response.read(Document).attachments

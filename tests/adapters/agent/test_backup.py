@@ -160,6 +160,41 @@ def test_a_later_outgoing_letter_returns_with_its_statuses_and_is_not_sent_again
     assert len(sender.names("sent")) == 1
 
 
+def test_a_later_outgoing_letter_returns_with_inline_and_detached_attachments(world, tmp_path):
+    office = open_office(tmp_path / "office", world, G22, "vpcp", apart_bytes=10_000)
+    file, files = save(office.home), {"a.pdf": PDF, "a.csv": b"1,2\n" * 5000}
+    for name, content in (files | {"a.toml": FORM}).items():
+        office.drop(name, content)
+    send_all(office)
+    assert [len(job.parts) for job in jobs(office)] == [1]
+    lose_and_restore(office.home, file)
+    send_all(office)
+    assert {path.name: path.read_bytes() for path in office.only("sent").glob("a.*")} == files
+
+
+def test_documents_in_a_folder_of_the_staff_are_restored_without_its_other_files(world, receiver):
+    submit(world, sign(world, document()))
+    (folder,) = exchanges.receive(receiver, 1)
+    (own := receiver.home / "lưu trữ/2026").mkdir(parents=True)
+    (own / "office.key").touch()
+    folder = folder.rename(own / "đê điều")
+    before, file = {path: path.read_bytes() for path in folder.iterdir()}, save(receiver.home)
+    shutil.rmtree(own.parent)
+    lose_and_restore(receiver.home, file)
+    settle(receiver, 1)
+    assert {path: path.read_bytes() for path in own.rglob("*.*")} == before
+    assert receiver.names("inbox") == []
+
+
+@pytest.mark.parametrize("name", ["keys", "trust/anchors", ".agent", "../other", "."])
+def test_a_backup_cannot_name_a_private_folder_as_the_staffs(agent, tmp_path, name):
+    file = repack(save(agent.places.home), lambda each: each != "backup.json" and each)
+    label = {"office": "H41", "made_at": now().isoformat(), "staff_folders": [name]}
+    with zipfile.ZipFile(file, "a") as archive:
+        archive.writestr("backup.json", json.dumps(label))
+    assert run("restore", file, "--folder", tmp_path / "new") == "agent.backup-damaged"
+
+
 @pytest.mark.slow
 def test_a_status_that_was_unsigned_in_the_backup_is_sent_once(world, receiver):
     submit(world, sign(world, document()))
