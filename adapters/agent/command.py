@@ -83,6 +83,11 @@ def add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
 )
 @proxy_option
 @click.option("--wait", is_flag=True, help="Wait until the operator approves the enrollment.")
+@click.option(
+    "--again",
+    is_flag=True,
+    help="Replace the credentials of an enrolled folder, and keep its other settings.",
+)
 @json_option
 @click.pass_obj
 def enroll(
@@ -98,6 +103,7 @@ def enroll(
     proxy: str,
     wait: bool,
     as_json: bool,
+    again: bool = False,
 ) -> None:
     """Enroll this office with the axis using BUNDLE.
 
@@ -114,6 +120,8 @@ def enroll(
 
     from adapters.agent.enrollment import ExistingCredentials, enroll_office, read_bundle
     from adapters.agent.errors import ApprovalPendingError
+    from adapters.agent.folders import AgentFolders
+    from adapters.agent.run import lock_agent_folder
     from adapters.agent.settings import Pkcs11TokenSettings
 
     credentials = None
@@ -130,10 +138,12 @@ def enroll(
         credentials = ExistingCredentials(certificate=certificate, key=key, pkcs11=pkcs11)
     with act_as_caller(bundle):
         parsed_bundle, is_shown = read_bundle(bundle), False
+    if again and (places := AgentFolders(folder.absolute())).state.is_dir():
+        click.get_current_context().with_resource(lock_agent_folder(places))
     while True:
         try:
             places = enroll_office(
-                folder, parsed_bundle, own=credentials, lang=session.lang, proxy=proxy
+                folder, parsed_bundle, own=credentials, lang=session.lang, proxy=proxy, again=again
             )
             break
         except ApprovalPendingError as error:

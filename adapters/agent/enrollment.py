@@ -32,6 +32,7 @@ from adapters.agent.settings import (
     SETTINGS_FILE_NAME,
     AgentSettings,
     Pkcs11TokenSettings,
+    load_agent_settings,
     open_token_signer,
     write_agent_settings,
 )
@@ -122,11 +123,14 @@ def enroll_office(
     lang: Lang = "vi",
     patience_s: float = 20.0,
     proxy: str = "",
+    again: bool = False,
 ) -> AgentFolders:
     """Request enrollment and, once it is approved, save the credentials and settings.
 
     A request that fails on the network is retried for ``patience_s`` seconds. ``proxy`` is used
-    for the request and becomes the agent's setting.
+    for the request and becomes the agent's setting. With ``again``, a folder that is enrolled for
+    the same office gets new credentials and keeps its other settings. The caller must hold its
+    lock.
 
     Raises:
         AxisError: ``agent.enrolled``: the folder is already enrolled.
@@ -136,7 +140,12 @@ def enroll_office(
     """
     places = AgentFolders(home.absolute())
     if (places.home / SETTINGS_FILE_NAME).exists():
-        raise AxisError("agent.enrolled", path=str(places.home), office=bundle.office)
+        current = load_agent_settings(places.home) if again else None
+        if current is None or current.office != bundle.office:
+            raise AxisError(
+                "agent.enrolled", path=str(places.home), office=(current or bundle).office
+            )
+        proxy = proxy or current.proxy
     if (office := _read_restored_settings(places).get("office", bundle.office)) != bundle.office:
         raise AxisError("agent.restore-other-office", got=str(office), expected=bundle.office)
     parse_proxy_setting(proxy)
@@ -381,15 +390,16 @@ def _write_agent_files(
         "ca": "trust/ca.pem" if bundle.ca else "",
         "log_key": defaults.log_key,
     }
+    if is_enrolled := (home / SETTINGS_FILE_NAME).exists():  # None restores a default
+        settings |= dict.fromkeys(("certificate", "key", "pkcs11", "token_file", "trust"))
     if proxy:
         settings["proxy"] = proxy
     if credentials is not None and credentials.key is not None:
         settings["key"] = str(credentials.key.absolute())
     if credentials is not None and credentials.pkcs11 is not None:
         settings["pkcs11"] = {
-            name: value
+            name: value if value or name == "token" else None
             for name, value in msgspec.structs.asdict(credentials.pkcs11).items()
-            if value or name == "token"
         }
     load_or_create_secret(defaults, home)  # for a local eOffice, if there is one
-    write_agent_settings(home, settings, is_new=True)
+    write_agent_settings(home, settings, is_new=not is_enrolled)

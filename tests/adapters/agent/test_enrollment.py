@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from msgspec import structs
 
 from adapters.agent import enrollment
-from adapters.agent.run import OfficeAgent
+from adapters.agent.run import OfficeAgent, lock_agent_folder
 from adapters.client.errors import ProblemError
 from axis.errors import AxisError
 from axis.services.systems.enrollment.request import build_proof_payload, verify_enrollment_request
@@ -286,6 +286,43 @@ def is_admitted(agent: OfficeAgent) -> bool:
     with suppress(ProblemError), agent.open_spool() as spool, agent.create_client(spool) as client:
         return client.me().system_id == "agent-000-09-09-h41"
     return False
+
+
+def test_enrolling_again_replaces_the_credentials_and_keeps_the_other_settings(
+    world: Running, config: Path, tmp_path: Path
+) -> None:
+    home, bundle = tmp_path / "xa", bundle_of(world, config, tmp_path)
+
+    def enroll() -> object:
+        result = call(None, "agent", "enroll", str(bundle), "--folder", str(home), "--again")
+        return getattr(result.exception, "code", result.exit_code)
+
+    def enroll_with_approval() -> OfficeAgent:
+        assert enroll() == "agent.waits"
+        (asked,) = (row for row in listed(config) if row["state"] == "requested")
+        proof = ("--fingerprint", asked["fingerprint"], "--authority", str(world.anchors))
+        assert call(config, "enrollment", "approve", asked["id"], *proof).exit_code == 0
+        assert enroll() == 0
+        return OfficeAgent(home)
+
+    first = enroll_with_approval()
+    old_key = first.signer.certificate.spki_sha256
+    with (home / "agent.toml").open("a") as file:
+        file.write('weak = []\nproxy = "none"\ntoken_file = "keys/usb.token"\n')
+        file.write('[pkcs11]\nmodule = "lost.so"\ntoken = "lost"\n')
+    bundle.unlink()
+    bundle = bundle_of(world, config, tmp_path)
+    with lock_agent_folder(first.places):
+        assert enroll() == "agent.busy"
+    other = structs.replace(enrollment.read_bundle(bundle), office=H41)
+    with pytest.raises(AxisError) as refused:
+        enrollment.enroll_office(home, other, again=True)
+    assert refused.value.code == "agent.enrolled"
+    second = enroll_with_approval()
+    assert second.settings == structs.replace(first.settings, weak=(), proxy="none")
+    assert enroll() == 0  # a repeated command does no harm
+    assert second.signer.certificate.spki_sha256 != old_key
+    wait_until(lambda: is_admitted(second))
 
 
 def test_an_enrolled_folder_gets_a_new_key_and_token_only_after_the_approval(
