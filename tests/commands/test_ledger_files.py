@@ -182,6 +182,20 @@ def test_a_zip_file_is_replaced_only_by_a_copy_of_the_same_log() -> None:
     assert call("ledger export --source log --output kept").exit_code == 2
 
 
+@pytest.mark.parametrize("output", ["copy", "copy.zip"])
+@pytest.mark.parametrize(
+    ("size", "root"),
+    [*((n, None) for n in range(SIZE + 1)), *((n, b"x" * 32) for n in range(1, SIZE + 2))],
+)
+def test_an_export_replaces_only_a_checkpoint_that_it_extends(output, size, root) -> None:
+    Path("copy").mkdir()
+    Path("copy/checkpoint").write_bytes((kept := sign(size, root)).encode())
+    shutil.make_archive("copy", "zip", "copy")
+    result = call(f"ledger export --source log --output {output}")
+    outcome = getattr(result.exception, "code", None), open_tile_source(output).read_checkpoint()
+    assert outcome == (("ledger.export-conflict", kept) if root else (None, sign(SIZE)))
+
+
 def test_changed_files_in_a_zip_file_are_found() -> None:
     bundle = Path("log", LedgerTile(None, 0, SIZE).path)
     bundle.write_bytes(bundle.read_bytes()[:-1] + b"!")

@@ -11,10 +11,11 @@ import sqlalchemy as sa
 
 from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
-from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
+from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
 from axis.ledger.gap import GapStatement
+from axis.ledger.merkle import build_consistency_proof, verify_consistency
 from axis.ledger.note import VerifierKey
-from axis.ledger.tiles import LedgerTile, iter_new_tiles
+from axis.ledger.tiles import LedgerTile, TileNodes, iter_new_tiles
 from axis.services.ledger.gaps import list_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.tilefolder import TileFolder
@@ -43,6 +44,7 @@ def export_tiles(
         AxisError: ``ledger.no-checkpoint``: the source has no checkpoint yet.
         AxisError: ``ledger.note-signature``: the checkpoint is not signed by the log.
         AxisError: ``ledger.export-other-log``: the target holds another log.
+        AxisError: ``ledger.export-conflict``: the source does not extend the target's copy.
         AxisError: ``ledger.tile-missing``: a tile is missing at the source.
         AxisError: ``ledger.tile-conflict``: the target has a file with the same name and different
             content.
@@ -106,16 +108,29 @@ def load_gap_receipts(engine: sa.Engine, settings: Settings) -> dict[str, bytes]
 def _verify_source(
     source: TileSource, key: VerifierKey, log: int, target: TileFolder | ZipTileSource | None
 ) -> tuple[str, Checkpoint]:
-    """Return the source's note and checkpoint, unless the target is a copy of another log."""
+    """Return the source's note and checkpoint, if they extend any copy in the target."""
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=log)
     checkpoint = verify_checkpoint(note, key.for_note(note)).checkpoint
     origin = checkpoint.origin
-    if target and (found := (target.read_checkpoint() or note).partition("\n")[0]) != origin:
+    if target is None or not (kept := target.read_checkpoint()):
+        return note, checkpoint
+    if (found := kept.partition("\n")[0]) != origin:
         raise AxisError(
             "ledger.export-other-log", path=str(target.path), found=found, origin=origin
         )
+    # The copy's checkpoint may be the only evidence of a fork or a rollback.
+    old, size = parse_checkpoint(kept.partition("\n\n")[0] + "\n"), checkpoint.size
+    try:
+        proof = build_consistency_proof(TileNodes(source.read, size), old.size, size)
+        verify_consistency(old.size, size, proof, old.root, checkpoint.root)
+    except AxisError as error:
+        if error.code != "ledger.not-consistent":
+            raise
+        raise AxisError(
+            "ledger.export-conflict", path=str(target.path), old=old.size, new=size
+        ) from error
     return note, checkpoint
 
 
