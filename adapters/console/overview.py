@@ -33,7 +33,7 @@ from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
 from axis.errors import FaultCategory, Refusal
 from axis.operations.overview import MAX_SILENT_SYSTEMS, OverviewAlarm, load_overview
-from axis.operations.overview_texts import FLOW_HEADLINES, describe_task
+from axis.operations.overview_texts import choose_headline, describe_task
 from axis.services.accounts.admin_actions import begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.backlog import list_largest_backlogs
@@ -116,7 +116,7 @@ def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
         overview=overview,
         max_silent=MAX_SILENT_SYSTEMS,
         flow=overview.flow.name.lower(),
-        headline_of_flow=request.say(FLOW_HEADLINES[overview.flow]),
+        headline_of_flow=request.say(choose_headline(overview.flow, overview.health)),
         describe_task=lambda task: describe_task(task, request.lang),
         health=overview.health,
         province=None if overview.own is None else load_province_summary(request, overview),

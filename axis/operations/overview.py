@@ -311,7 +311,7 @@ def _iter_axis_tasks(engine: sa.Engine, health: AxisHealth) -> Iterator[Province
         is_vital = not {"relay", "broker", "database"}.isdisjoint(failing)
         flow = FlowState.STOPPED if is_vital else FlowState.PARTIAL
         yield ProvinceTask(flow, "failing", failing, facts={"names": ", ".join(failing)})
-    elif ComponentState.UNKNOWN in (states["relay"], states["broker"]):
+    elif not health.is_relay_observed:
         yield ProvinceTask(FlowState.UNKNOWN, "unchecked")
 
 

@@ -7,6 +7,7 @@ from typing import Final
 from axis.bilingual import BilingualText
 from axis.errors import Lang
 from axis.operations.overview import FlowState, ProvinceTask
+from axis.services.reports.health import AxisHealth
 
 FLOW_HEADLINES: Final = {
     FlowState.STOPPED: BilingualText(
@@ -32,6 +33,10 @@ FLOW_HEADLINES: Final = {
     ),
     FlowState.FLOWING: BilingualText(en="Documents are flowing", vi="Văn bản đang thông suốt"),
 }
+_UNOBSERVED_HEADLINE: Final = BilingualText(
+    en="There are problems to resolve, and it is not known whether documents are flowing",
+    vi="Có sự cố cần xử lý và chưa xác định được văn bản có được chuyển hay không",
+)
 
 _TASK_TEXTS: Final = {
     "failing": BilingualText(
@@ -113,6 +118,13 @@ _TASK_TEXTS: Final = {
         vi="Bước cài đặt còn lại: {count}",
     ),
 }
+
+
+def choose_headline(flow: FlowState, health: AxisHealth) -> BilingualText:
+    """Return the verdict, which says that documents are flowing only if that was observed."""
+    if flow is FlowState.PARTIAL and not health.is_relay_observed:
+        return _UNOBSERVED_HEADLINE
+    return FLOW_HEADLINES[flow]
 
 
 def describe_task(task: ProvinceTask, lang: Lang) -> str:

@@ -86,7 +86,7 @@ def _format_verdict(reporter: RecipientReporter, status: OfficeStatus) -> str:
     if count:
         text = translate("{count} deliveries have not reached it; overdue, held or failed: {late}.")
         backlog = text.format(count=count, late=status.needing)
-    mark = "✓" if status.is_well else "✗"
+    mark = ("…" if count else "✓") if status.is_well else "✗"
     return f"{mark} {capitalize_first(_describe_connection(reporter, status))}. {backlog}"
 
 

@@ -12,7 +12,7 @@ from axis.commands.support.session import CommandSession
 from axis.delivery.reach import SystemReachability
 from axis.formats.spelling import capitalize_first
 from axis.operations.overview import FlowState, Overview, ProvinceTask
-from axis.operations.overview_texts import FLOW_HEADLINES, describe_task
+from axis.operations.overview_texts import choose_headline, describe_task
 from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.reports.statistics.traffic import count_traffic_of_today
 
@@ -57,7 +57,7 @@ def print_overview(session: CommandSession, overview: Overview, *, as_json: bool
         "connected": offices[SystemReachability.REACHED],
     }
     problems = _list_problems(session, overview)
-    headline = FLOW_HEADLINES[overview.flow].in_language(lang)
+    headline = choose_headline(overview.flow, overview.health).in_language(lang)
     if as_json:
         flow = overview.flow.name.lower().replace("_", "-")
         components = overview.health.components

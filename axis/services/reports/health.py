@@ -40,6 +40,13 @@ class AxisHealth:
     components: Mapping[str, ComponentState]
     signed_at: datetime | None  #: when the latest checkpoint was signed
 
+    @property
+    def is_relay_observed(self) -> bool:
+        """Whether a running scheduler has recently checked the relay and the broker."""
+        states = self.components
+        is_known = ComponentState.UNKNOWN not in (states["relay"], states["broker"])
+        return is_known and states["scheduler"] is ComponentState.GOOD
+
 
 def load_axis_health(engine: sa.Engine, settings: Settings, *, now: datetime) -> AxisHealth:
     """Return the state of each component.
