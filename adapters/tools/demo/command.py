@@ -146,7 +146,10 @@ def _print_files(home: Path, *, vietnamese: bool) -> None:
 
     folder = questions.get_audit_folder(home)
     files = {
-        folder / questions.AUDIT_FILE: ("the audit file", "tệp kiểm toán"),
+        folder / questions.AUDIT_FILE: (
+            "the audit file, beside axis.vkey and ledger.zip",
+            "tệp kiểm toán, kèm theo axis.vkey và ledger.zip",
+        ),
         folder / questions.WORKBOOK_FILE: ("its workbook", "bảng tính của tệp kiểm toán"),
         folder / questions.VERIFIER_FILE: (
             "verifies the audit file in a browser, with the fingerprint above",

@@ -55,7 +55,7 @@ def get_evidence_page(home: Path) -> Path:
 
 
 def export_evidence(axis: DemoAxis, document: str, folder: Path, teller: DemoReporter) -> None:
-    """Verify the evidence file of a document, and extract it into a folder.
+    """Verify the evidence file of a document, extract it into a folder, and save it beside that.
 
     Raises:
         AxisError: the evidence cannot be created or is invalid.
@@ -73,6 +73,7 @@ def export_evidence(axis: DemoAxis, document: str, folder: Path, teller: DemoRep
     )
     with zipfile.ZipFile(io.BytesIO(content)) as container:
         container.extractall(folder)
+    folder.with_name(f"{folder.name}.zip").write_bytes(content)
 
 
 def _wait_until_signed(axis: DemoAxis) -> LedgerStatus | None:

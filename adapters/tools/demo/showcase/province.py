@@ -156,6 +156,9 @@ def wait_for_link(engine: sa.Engine, settings: Settings) -> None:
 def _replay_local_documents(axis: ReplayedAxis, writer: DocumentWriter, end: datetime) -> None:
     """Exchange documents between the moved offices, until some wait for the silent systems."""
     for hours in [each for each in _HISTORY_HOURS if end - HOUR * each > axis.now]:
+        while axis.now < end - HOUR * (hours + 1):  # a longer pause would look like a wrong clock
+            axis.now += HOUR
+            axis.run_hourly_jobs()
         axis.now = end - HOUR * hours
         online = [name for name in MOVED_OFFICES if SILENT_SYSTEMS.get(name, 0) <= hours]
         routes = [(LINKED_PROVINCE, list(_SYSTEM_IDS)[1:], PROVINCIAL_TOPICS)]
