@@ -206,7 +206,7 @@ def verify(
 
     \b
     Examples:
-      axis envelope verify signed.edxml --trust anchors/
+      axis envelope verify signed.edxml --trust certs/
       axis envelope verify *.edxml --pin office.pem --at 2026-03-02T08:00:00+07:00 --json
     """
     from axis.envelope.limits import PackageLimits

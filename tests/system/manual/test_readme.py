@@ -62,7 +62,7 @@ class Checkout:
 
     def follow_readme(self) -> None:
         examples = re.findall(r"(?ms)^\$ (.*?)\n(.*?)(?=^\$ |^```)", README)
-        assert len(examples) == 6
+        assert len(examples) == 7
         for command, shown in examples:
             output = self.run(command, exit_code=3 if " status " in command else 0)
             pattern = ".+".join(map(re.escape, normalize(shown).split("[…]")))
