@@ -95,6 +95,7 @@ def test_an_agent_enrols_receives_and_sends(world: Running, config: Path, tmp_pa
     contents = {path.read_bytes() for path in came.iterdir()}
     assert {name.encode() for name in NAMES} <= contents
     checks = run("doctor", "--json")
+    assert checks.returncode == 0, checks.stdout + checks.stderr
     problems = {row["check"]: row["outcome"] for row in rows(checks) if row["outcome"] != "ok"}
     assert problems == {"backup": "warning"}, checks.stdout
 

@@ -36,6 +36,8 @@ def become_windows(home: str) -> None:
     sys.modules["msvcrt"] = locks
     for name in UNIX_MODULES:
         sys.modules[name] = None  # type: ignore[assignment]
+    usage = shutil.disk_usage(Path(home).parent)
+    shutil.disk_usage = lambda _path: usage  # Windows provides this without statvfs
     for name in UNIX_FUNCTIONS:
         delattr(os, name)
     for name in ("stat", "fstat", "lstat"):
