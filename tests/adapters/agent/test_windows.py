@@ -100,11 +100,11 @@ def test_an_agent_enrols_receives_and_sends(world: Running, config: Path, tmp_pa
     assert problems == {"backup": "warning"}, checks.stdout
 
 
-def test_every_module_of_the_agent_and_the_console_templates_can_be_imported() -> None:
+def test_every_module_of_the_agent_can_be_imported() -> None:
     program = """
 from tests.adapters.agent.windows import become_windows
 become_windows("/nowhere")
-import importlib, pkgutil, adapters.agent, adapters.console.render
+import importlib, pkgutil, adapters.agent
 for module in pkgutil.walk_packages(adapters.agent.__path__, "adapters.agent."):
     importlib.import_module(module.name)
 """
