@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from axis.errors import AxisError
-from axis.ledger.merkle import build_tree_levels, compute_root_hash
+from axis.ledger.merkle import build_tree_levels, compute_root_hash, hash_leaf
 from axis.ledger.row_check import LedgerFinding, LedgerFindingKind
 from axis.ledger.tiles import (
     TILE_HEIGHT,
@@ -19,6 +19,7 @@ from axis.ledger.tiles import (
     TileNodes,
     TileReader,
     is_tile_published,
+    parse_bundle,
     split_tile,
 )
 
@@ -51,10 +52,30 @@ class TrustedTiles:
             return None
         if width < TILE_WIDTH:  # right edge: checked together against the root
             return hashes if self._top else None
+        return hashes if self._matches_parent(level, number, hashes) else None
+
+    def _matches_parent(self, level: int, number: int, hashes: list[bytes]) -> bool:
         above = self.get_hashes(level + 1, number // TILE_WIDTH)
-        if above is None or above[number % TILE_WIDTH] != build_tree_levels(hashes)[-1][0]:
-            return None
-        return hashes
+        return above is not None and above[number % TILE_WIDTH] == build_tree_levels(hashes)[-1][0]
+
+    def read(self, tile: LedgerTile) -> bytes:
+        """Return a tile or an entry bundle of the signed tree.
+
+        Raises:
+            AxisError: it is malformed, or does not match the root (``ledger.tile-unverified``).
+        """
+        content, level = self._tiles(tile), tile.level or 0
+        if tile.level is None:
+            hashes = [hash_leaf(entry) for entry in parse_bundle(content, tile.width)]
+        else:
+            hashes = split_tile(tile, content)
+        if tile.width < TILE_WIDTH:
+            is_signed = hashes == self.get_hashes(level, tile.number)
+        else:
+            is_signed = self._matches_parent(level, tile.number, hashes)
+        if not is_signed:
+            raise AxisError("ledger.tile-unverified", path=tile.path)
+        return content
 
     def get_tile_root(self, number: int) -> bytes | None:
         """Return the expected root hash of a full level-0 tile, or None if it is unknown."""

@@ -196,6 +196,23 @@ def test_an_export_replaces_only_a_checkpoint_that_it_extends(output, size, root
     assert outcome == (("ledger.export-conflict", kept) if root else (None, sign(SIZE)))
 
 
+def test_an_export_does_not_overwrite_another_file() -> None:
+    nested = Path(shutil.make_archive("other", "zip", ".", "log")).read_bytes()
+    for content in (nested, nested[:-30], b"text"):
+        Path("other.zip").write_bytes(content)
+        refused = call("ledger export --source log --output other.zip")
+        assert refused.exception.code == "ledger.export-other-file"
+        assert Path("other.zip").read_bytes() == content
+
+
+@pytest.mark.parametrize("output", ["copy", "copy.zip"])
+def test_a_mirror_takes_and_keeps_the_receipts_of_gaps(output: str) -> None:
+    for _ in range(2):
+        get_answer(f"ledger export --source log --output {output}")
+        assert list(open_tile_source(output).iter_gap_receipts()) == [build_receipt(0).encode()]
+        Path("log/gap-2126.tlog-proof").unlink(missing_ok=True)
+
+
 def test_changed_files_in_a_zip_file_are_found() -> None:
     bundle = Path("log", LedgerTile(None, 0, SIZE).path)
     bundle.write_bytes(bundle.read_bytes()[:-1] + b"!")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import zipfile
 from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
@@ -13,13 +14,14 @@ from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
 from axis.ledger.gap import GapStatement
+from axis.ledger.locate import TrustedTiles
 from axis.ledger.merkle import build_consistency_proof, verify_consistency
 from axis.ledger.note import VerifierKey
-from axis.ledger.tiles import LedgerTile, TileNodes, iter_new_tiles
+from axis.ledger.tiles import LedgerTile, TileNodes, TileReader, iter_new_tiles
 from axis.services.ledger.gaps import list_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.tilefolder import TileFolder
-from axis.services.ledger.tilesource import TileSource, ZipTileSource
+from axis.services.ledger.tilesource import CopiedTileFolder, TileSource, ZipTileSource
 from axis.settings import Settings
 from axis.store.engine import open_read_connection
 from axis.store.recovery import select_gaps
@@ -49,14 +51,17 @@ def export_tiles(
         AxisError: ``ledger.tile-conflict``: the target has a file with the same name and different
             content.
     """
-    note, checkpoint = _verify_source(source, key, log, target)
+    note, checkpoint, read = _verify_source(source, key, log, target)
     done = 0
     total = sum(1 for _ in iter_new_tiles(checkpoint.size))
     for batch in _batch_tiles(iter_new_tiles(checkpoint.size)):
         missing = [tile for tile in batch if not (target.path / tile.path).exists()]
-        target.write([(tile, source.read(tile)) for tile in missing])
+        target.write([(tile, read(tile)) for tile in missing])
         done += len(batch)
         progress(done, total)
+    for name, content in _read_gap_receipts(source).items():
+        if not (target.path / name).exists():
+            write_durably(target.path / name, content)
     target.write_checkpoint(note)
     return checkpoint
 
@@ -71,9 +76,11 @@ def export_zip(
     progress: Callable[[int, int], None],
 ) -> Checkpoint:
     """Export a log like :func:`export_tiles`, but as a ZIP file that appears only when complete."""
-    note, checkpoint = _verify_source(
-        source, key, log, ZipTileSource(path) if zipfile.is_zipfile(path) else None
-    )
+    target = ZipTileSource(path) if zipfile.is_zipfile(path) else None
+    if path.exists() and path.stat().st_size and not (target and target.read_checkpoint()):
+        raise AxisError("ledger.export-other-file", path=str(path))
+    note, checkpoint, read = _verify_source(source, key, log, target)
+    gap_receipts = {**_read_gap_receipts(source), **_read_gap_receipts(target), **gap_receipts}
     total = sum(1 for _ in iter_new_tiles(checkpoint.size))
     with (
         open_durably(path) as file,
@@ -82,7 +89,7 @@ def export_zip(
         for name, content in {"checkpoint": note.encode(), **gap_receipts}.items():
             archive.writestr(name, content)
         for done, tile in enumerate(iter_new_tiles(checkpoint.size), 1):
-            archive.writestr(tile.path, source.read(tile))
+            archive.writestr(tile.path, read(tile))
             progress(done, total)
     return checkpoint
 
@@ -107,15 +114,18 @@ def load_gap_receipts(engine: sa.Engine, settings: Settings) -> dict[str, bytes]
 
 def _verify_source(
     source: TileSource, key: VerifierKey, log: int, target: TileFolder | ZipTileSource | None
-) -> tuple[str, Checkpoint]:
-    """Return the source's note and checkpoint, if they extend any copy in the target."""
+) -> tuple[str, Checkpoint, TileReader]:
+    """Return the source's note, checkpoint and tiles, which must extend any copy in the target.
+
+    A first copy takes the tiles unverified, so that it can preserve a damaged log as evidence.
+    """
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=log)
     checkpoint = verify_checkpoint(note, key.for_note(note)).checkpoint
     origin = checkpoint.origin
     if target is None or not (kept := target.read_checkpoint()):
-        return note, checkpoint
+        return note, checkpoint, source.read
     if (found := kept.partition("\n")[0]) != origin:
         raise AxisError(
             "ledger.export-other-log", path=str(target.path), found=found, origin=origin
@@ -131,7 +141,15 @@ def _verify_source(
         raise AxisError(
             "ledger.export-conflict", path=str(target.path), old=old.size, new=size
         ) from error
-    return note, checkpoint
+    return note, checkpoint, TrustedTiles(source.read, size, checkpoint.root).read
+
+
+def _read_gap_receipts(source: TileSource | None) -> dict[str, bytes]:
+    if not isinstance(source, CopiedTileFolder | ZipTileSource):
+        return {}
+    # Other names from a ZIP file could lead out of the target.
+    pattern = re.compile(r"gap-[0-9]{4}\.tlog-proof")
+    return {name: content for name, content in source.iter_gap_files() if pattern.fullmatch(name)}
 
 
 def _batch_tiles(tiles: Iterator[LedgerTile]) -> Iterator[list[LedgerTile]]:

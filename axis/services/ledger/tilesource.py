@@ -98,7 +98,11 @@ class CopiedTileFolder(TileFolder):
 
     def iter_gap_receipts(self) -> Iterator[bytes]:
         """Yield the unverified receipts of the ledger's gaps."""
-        return map(read_file, sorted(self.path.glob("gap-*.tlog-proof")))
+        return (content for _, content in self.iter_gap_files())
+
+    def iter_gap_files(self) -> Iterator[tuple[str, bytes]]:
+        """Yield these receipts with their file names."""
+        return ((path.name, read_file(path)) for path in sorted(self.path.glob("gap-*.tlog-proof")))
 
 
 class ZipTileSource:
@@ -125,8 +129,12 @@ class ZipTileSource:
 
     def iter_gap_receipts(self) -> Iterator[bytes]:
         """Yield the unverified receipts of the ledger's gaps."""
+        return (content for _, content in self.iter_gap_files())
+
+    def iter_gap_files(self) -> Iterator[tuple[str, bytes]]:
+        """Yield these receipts with their file names."""
         names = (name for name in self._files if re.fullmatch(r"gap-.*\.tlog-proof", name))
-        return (self._unpack(name) or b"" for name in sorted(names))
+        return ((name, self._unpack(name) or b"") for name in sorted(names))
 
     def _unpack(self, name: str) -> bytes | None:
         entry = self._files.get(name)

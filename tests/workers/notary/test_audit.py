@@ -290,6 +290,19 @@ def test_a_flipped_bit_anywhere_in_an_export_is_named(home: Settings, tmp_path: 
         path.write_bytes(whole)
 
 
+def test_a_damaged_source_does_not_spoil_a_copy(home: Settings, tmp_path: Path) -> None:
+    call("ledger", "export", "--output", "out")
+    mirror = ("ledger", "export", "--output", "copy.zip", "--source", "out", "--key", "axis.vkey")
+    assert [call(*mirror).exit_code for _ in range(2)] == [0, 0]
+    good = (tmp_path / "copy.zip").read_bytes()
+    for path in (tmp_path / "out" / tile.path for tile in iter_new_tiles(SIZE)):
+        whole = path.read_bytes()
+        path.write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
+        assert call(*mirror).exception.code == "ledger.tile-unverified"
+        assert (tmp_path / "copy.zip").read_bytes() == good
+        path.write_bytes(whole)
+
+
 def test_a_log_is_mirrored_and_verified_over_http(
     home: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
