@@ -80,4 +80,7 @@ def load_axis_health(engine: sa.Engine, settings: Settings, *, now: datetime) ->
         "broker": combine("broker", "broker-alarms", "queues"),
         "ledger": ComponentState.WRONG if is_late else combine("witnesses", absent=good),
     }
+    for name in ("relay", "broker"):  # they may have stopped together with their observer
+        if components["scheduler"] is not good and components[name] is good:
+            components[name] = ComponentState.UNKNOWN
     return AxisHealth(components=components, signed_at=unsigned.signed_at)
