@@ -214,28 +214,34 @@ async def test_the_overview_counts_the_backlog_live_like_axis_stuck(country: Cou
     assert (stuck["refused-by-system"], str(sum(stuck.values()))) == (2, figures["stuck"])
 
 
-async def test_the_health_of_the_axis_ignores_outdated_checks(country: Country) -> None:
+@pytest.mark.parametrize(
+    ("role", "hours", "broker"),
+    [("clock", 0, "good"), ("clock", 1, "unknown"), ("notary", 0, "unknown")],
+)
+async def test_the_health_of_the_axis_needs_recent_checks_of_a_running_scheduler(
+    country: Country, role: str, hours: int, broker: str
+) -> None:
     now = datetime.now(UTC)
     results = [
         CheckResult(name=name, at=at, verdict=verdict, facts={}, troubles=[])
         for name, at, verdict in (
             ("consumers", now, "wrong"),
             *(
-                (name, now - timedelta(hours=1), "good")
+                (name, now - timedelta(hours=hours), "good")
                 for name in ("broker", "broker-alarms", "queues")
             ),
         )
     ]
     with transaction(country.engine) as connection:
         save_check_results(connection, results)
-    with hold_role_lock(country.engine, "notary"):
+    with hold_role_lock(country.engine, role):
         page = await country.get("/wall")
     assert {key: state for state, key in re.findall(r'is-(\w+)" data-component="(\w+)', page)} == {
         "relay": "wrong",
-        "notary": "good",
-        "scheduler": "wrong",
+        "notary": "good" if role == "notary" else "wrong",
+        "scheduler": "good" if role == "clock" else "wrong",
         "database": "good",
-        "broker": "unknown",
+        "broker": broker,
         "ledger": "good",
     }
 
