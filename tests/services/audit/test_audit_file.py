@@ -15,6 +15,7 @@ from msgspec import structs
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.states import OperatorAction
+from axis.envelope.values import StatusCode
 from axis.ledger.entry import EntrySealer, format_entry_time
 from axis.services.accounts.os_account import get_os_account
 from axis.services.accounts.signin_log import SigninFailureRecorder
@@ -29,8 +30,8 @@ from axis.store.migrate import downgrade_schema, upgrade_schema
 from axis.store.tables.ledger import LEDGER_SPAN
 from tests.support.admin_console import open_admin_console
 from tests.support.audit_files import PERIOD, START, SUBJECT, WHY, count_totals, pack, read_table
-from tests.support.batch_axis import BUILDING, UNCONNECTED
-from tests.support.documents import G22, H14, H41
+from tests.support.batch_axis import BUILDING, SYSTEM_OF, UNCONNECTED
+from tests.support.documents import G22, H14, H41, document, status
 from tests.support.ledger import entry, sealed
 
 at = datetime.fromisoformat
@@ -366,6 +367,22 @@ def test_each_question_of_an_auditor_is_answered_by_one_command(history):
     exports = [row for row in read_table(later, "steps") if row["event"] == "LedgerExport"]
     assert {(row["who"], row["why"]) for row in exports} == {(get_os_account(), WHY[1])}
     assert verify(history, later, "--with", quarter).exit_code == 0
+
+
+def test_a_package_that_is_accepted_after_its_refusal_is_proven_in_every_period(history):
+    world, letter = history.world, document(500, sender=G22, to=(H41,))
+    early = world.axis.sign(H41, status(StatusCode("01"), letter, reporter=H41, target=G22))
+    (package_id,) = world.relay(early, system=SYSTEM_OF[H41])
+    first = world.now.astimezone(VIETNAM_TIMEZONE).date()
+    world.now += timedelta(days=1)
+    world.send(letter)
+    world.relay(early, system=SYSTEM_OF[H41])
+    assert world.answer(package_id) == "accepted"
+    for days in (0, 1):
+        archive = history.export(f"{days}.zip", "--from", first, "--until", first + timedelta(days))
+        own = [row for row in read_table(archive, "steps") if row["package_id"] == str(package_id)]
+        assert (own[0]["event"], len(own) > 1) == ("SubmissionRejection", days == 1)
+        assert verify(history, archive).exit_code == 0
 
 
 def test_a_finished_export_is_not_replaced(history):

@@ -150,9 +150,7 @@ class RowWriter:
             refusals = list_event_entries(connection, by_event["SubmissionRejection"], _REFUSALS)
             actions = select_actions_by_id(connection, by_event["AdministrativeAct"])
             letters = select_type_roles(connection).letters
-        for entry in filter(self.proofs.covers, accepted):
-            self.proofs.add_support(entry, ("package", "doc", "from"))
-            self._remember_acceptance(entry)
+        acceptances = {each.package_id: each for each in filter(self.proofs.covers, accepted)}
         by_id: dict[object, list[StoredLedgerEntry]] = defaultdict(list)
         for entry in filter(self.proofs.covers, handovers):
             by_id[entry.delivery_id].append(entry)
@@ -162,6 +160,11 @@ class RowWriter:
             if (found := chosen.get(entry.leaf_index)) is None:
                 self.proofs.add_entry(entry, None)
                 continue
+            # A refused package may be accepted later, which proves nothing about the refusal.
+            acceptance = acceptances.get(entry.package_id)
+            if acceptance and get_position(acceptance) < get_position(entry):
+                self.proofs.add_support(acceptance, ("package", "doc", "from"))
+                self._remember_acceptance(acceptances.pop(entry.package_id))
             row = self._add_step(found, leaf := _parse(entry.leaf))
             if row["event"] == "AdministrativeAct":
                 self._add_change(row, leaf, actions.get(entry.package_id))
