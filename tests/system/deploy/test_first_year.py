@@ -26,6 +26,8 @@ STAGES = (
     stages.lose_national_axis,
     stages.fill_disk,
     stages.fill_backup_disk,
+    stages.hang_backup_share,
+    stages.replace_administrator,
     stages.change_key,
     stages.restore_last_night,
     stages.upgrade,
@@ -61,3 +63,4 @@ def test_the_province_can_account_for_the_year(province):
     accounts.check_evidence(province, SEED)
     accounts.check_witness(province)
     accounts.check_growth(province)
+    accounts.check_audit_file(province)

@@ -23,7 +23,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.project import committed
 from tests.system.deploy import guest_checks
 from tests.system.deploy.debian_root import CACHE
-from tests.system.deploy.first_year.opening import mount_disk
+from tests.system.deploy.disks import mount_disk, mount_share
 from tests.system.deploy.guest_checks import CURL, URL
 from tests.system.deploy.systemd_guest import Guest, boot_guest
 from tests.system.deploy.systemd_root import build_package, get_cached
@@ -122,14 +122,8 @@ def server():
     with ExitStack() as stack:
         disk = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="disks-", dir=CACHE)))
         stack.enter_context(mount_disk(disk / "data"))
-        for name in ("remote", "share"):
-            (disk / name).mkdir()
-        share = subprocess.Popen(["bindfs", "-f", disk / "remote", disk / "share"])
-        stack.enter_context(share)
-        stack.callback(share.terminate)
-        while not (disk / "share").is_mount():
-            assert share.poll() is None
-            time.sleep(0.1)
+        (disk / "remote").mkdir()
+        share = stack.enter_context(mount_share(disk / "remote", disk / "share"))
         guest = stack.enter_context(boot_guest(packages=packages, disk=disk))
         stack.callback(share.send_signal, signal.SIGCONT)
         guest.follow(f"{_MOUNT}cd /mnt/packages\n")

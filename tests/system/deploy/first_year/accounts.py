@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import csv
 import hashlib
+import io
 import random
 import re
 import subprocess
 import sys
+from collections import Counter
 from zipfile import ZipFile
 
 import httpx
@@ -20,6 +23,7 @@ from tests.system.deploy.first_year.stages import WITNESS
 def check_arrivals(p: Province) -> None:
     """Check that each letter has arrived once, unless the ledger admits a national duplicate."""
     traffic = p.traffic
+    traffic.is_paused = True
     p.wait_for_arrivals()
     copies = traffic.count_copies()
     assert max((copies - traffic.direct_copies).values()) == 1
@@ -70,7 +74,7 @@ def check_evidence(p: Province, seed: int) -> None:
 
 def check_witness(p: Province) -> None:
     """Check that the witness has followed the ledger into its last log, and has seen no fork."""
-    assert not p.run(f"{WITNESS} suspects 2>/dev/null").strip()
+    assert not p.run_as_root(f"{WITNESS} suspects 2>/dev/null").strip()
     origin = re.sub(r"\d+\+.*", str(p.year + 101), p.key)
     url = f"http://127.0.0.1:8047/{hashlib.sha256(origin.encode()).hexdigest()}/checkpoint"
     assert httpx.get(url, trust_env=False).text.startswith(f"{origin}\n")
@@ -78,6 +82,60 @@ def check_witness(p: Province) -> None:
         p.run(f"axis ledger verify --log {log}")
     p.run("axis audit consistency\naxis ledger consistency copy/checkpoint")
     assert "ledger.export-other-log" in p.run("axis ledger export --output copy || true")
+
+
+def check_audit_file(p: Province) -> None:
+    """Export the whole period as one file, and verify it with the key of the first day."""
+    p.skip(hours=25)  # the last day's access records get their seal
+    period = f"--from {p.year}-03-09 --until {p.year + 1}-03-16"
+    p.run(f"axis audit export audit.zip {period} --why 'kiểm toán'", by="lan")
+    verify = f"axis audit verify audit.zip --key '{p.key}' --witness witness.vkey --with copy"
+    for log in (p.year, p.year + 100, p.year + 101):
+        p.run(f"axis ledger export --log {log} --output ledger-{log}.zip")
+    verify += f" --with ledger-{p.year + 100}.zip --with ledger-{p.year + 101}.zip"
+    (verdict,), steps = p.read_rows(verify), _read_table(p, "steps")
+    assert (verdict["verdict"], verdict["confirmed_rows"]) == ("confirmed", len(steps))
+    # The first log was published with the entries that the restore lost, and so reveals the loss.
+    (verdict,) = p.read_rows(f"{verify} --with ledger-{p.year}.zip")
+    assert (verdict["verdict"], verdict["complete"]) == ("doubtful", False)
+
+    events = [row["event"] for row in steps if row["event"].startswith("Ledger")]
+    assert events == ["LedgerKeyChange", "LedgerGap", "LedgerContinuation"]
+    acts = [(row["who"], row["command"], row["approved_by"]) for row in _read_table(p, "changes")]
+    assert ("nam", "system secret new", "") in acts
+    after_departure = acts[acts.index(("hoa", "admin remove", "")) :]
+    assert {("hoa", "notary rotate", "lan"), ("hoa", "recovery resume", "lan")} <= {
+        *after_departure
+    }
+    assert not [act for act in after_departure if "nam" in act]
+    _compare_documents(p)
+
+
+def _compare_documents(p: Province) -> None:
+    """Check that the audit file lists exactly the letters that have passed through the axis."""
+    traffic, listed = p.traffic, Counter()
+    for row in _read_table(p, "documents"):
+        if row["kind"] == "document":
+            letter = traffic.letters[int(re.search(r",(\d+)/VP", row["document_id"])[1])]
+            assert row["sender"] == letter.sender, row
+            assert row["recipient"] in letter.recipients, row
+            assert row["state"] == ("confirmed" if row["received_at"] else "redirected"), row
+            if row["received_at"]:
+                listed[letter.number, row["served"] or row["recipient"]] += 1
+    copies = traffic.count_copies()
+    sent = {key for key in copies if key[0] in traffic.submitted}
+    expected = Counter(sent.union(copies - traffic.direct_copies))
+    assert not listed - expected
+    # Nobody sends a national letter again that its office received during the stated gap.
+    lost = expected - listed
+    assert {number for number, _ in lost} <= set(p.before_restore) - traffic.submitted, lost
+    print(f"the audit file lists {listed.total()} receptions, and its gap has {lost.total()}")
+
+
+def _read_table(p: Province, table: str) -> list[dict[str, str]]:
+    with ZipFile(p.desk / "audit.zip") as file:
+        parts = [file.read(name) for name in sorted(file.namelist()) if name.startswith(table)]
+    return [row for part in parts for row in csv.DictReader(io.StringIO(part.decode("utf-8-sig")))]
 
 
 def check_growth(p: Province) -> None:

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <semaphore.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/time.h>
@@ -13,7 +14,11 @@
 
 #define NEXT(name) static typeof(name) *next; if (!next) next = dlsym(RTLD_NEXT, #name)
 
-static const volatile struct { int64_t count; struct { int64_t since, offset; } at[255]; } *shifts;
+static const volatile struct {
+    int64_t count;
+    struct { int64_t pid, lead; } timers;
+    struct { int64_t since, offset; } at[254];
+} *shifts;
 
 __attribute__((constructor)) static void map_shifts(void) {
     int file = open(SHIFTS, O_RDONLY | O_CLOEXEC);
@@ -30,10 +35,18 @@ static int64_t shift(int64_t real) {
     return real;
 }
 
+/* Only an event loop's monotonic clock may lead, because threads pass theirs to the kernel. */
+static int64_t get_timer_lead(void *caller) {
+    Dl_info library;
+    if (!shifts || shifts->timers.pid != getpid() || !dladdr(caller, &library)) return 0;
+    return strstr(library.dli_fname, "/uvloop/") ? shifts->timers.lead : 0;
+}
+
 int clock_gettime(clockid_t clock, struct timespec *now) {
     NEXT(clock_gettime);
     int result = next(clock, now);
     if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) now->tv_sec = shift(now->tv_sec);
+    else now->tv_sec += get_timer_lead(__builtin_return_address(0));
     return result;
 }
 

@@ -71,8 +71,10 @@ class Traffic:
         self.letters: dict[int, Letter] = {}
         self.arrivals: list[tuple[str, int, str, bytes]] = []
         self.direct_copies: Counter[tuple[int, str]] = Counter()  #: not through the province
+        self.submitted: set[int] = set()  #: the letters whose sender used the province's axis
         self.refusals: dict[int, str] = {}
         self.crashes: list[str] = []
+        self.is_paused = False
         self._turns: list[str] = []
         self._done, self._threads = threading.Event(), []
 
@@ -95,7 +97,7 @@ class Traffic:
     def send_letter(self) -> None:
         """Send a letter. Senders keep using the code of an office that has been merged."""
         self._turns = self._turns or self.random.sample(list(self.systems), len(self.systems))
-        if (sender := self._turns.pop()) in self.successors:
+        if (sender := self._turns.pop()) in self.successors or self.is_paused:
             return
         others = [c for c in self.systems if sender not in (c, self.successors.get(c))]
         recipients = tuple(self.random.sample(others, self.random.choice((1, 1, 2, len(others)))))
@@ -103,7 +105,9 @@ class Traffic:
         number = len(self.letters) + 1
         letter = Letter(number, sender, recipients, self.random.randbytes(size).hex().encode())
         self.letters[number] = letter
-        self.systems[sender].send(letter)
+        if (system := self.systems[sender]) is not self.rest_of_country:
+            self.submitted.add(number)
+        system.send(letter)
 
     def record_arrival(self, office: str, body: bytes, *, is_direct: bool = False) -> None:
         if b"StatusCode>" not in body:
@@ -155,18 +159,21 @@ class EOffice:
     """An unmodified eOffice system, which follows the guide to the VXP API."""
 
     def __init__(self, traffic: Traffic, secret: str, ca: Path) -> None:
-        self.traffic, self._secret = traffic, secret.encode()
+        self.traffic, self.secret = traffic, secret
         self.http = httpx.Client(verify=ssl.create_default_context(cafile=ca), trust_env=False)
         self._unsent: list[tuple[int, bytes]] = []
         self._sent: dict[str, tuple[int, bytes]] = {}
         self._filed: set[str] = set()
 
     def call(self, operation: str, body: bytes = b"{}", **parameters: str) -> dict:
-        headers = signed_headers(parameters | {"systemid": "eoffice"}, self._secret)
+        headers = signed_headers(parameters | {"systemid": "eoffice"}, self.secret.encode())
         answer = self.http.post(f"{URL}/vxp/{operation}", headers=headers, content=body, timeout=60)
         if (result := answer.raise_for_status().json())["ErrorCode"] == "20":
             raise httpx.HTTPError(result["ErrorDesc"])
         return result
+
+    def is_admitted(self) -> bool:
+        return self.call("getReceivedEdocList", messagetype="edoc")["status"] == "OK"
 
     def send(self, letter: Letter) -> None:
         self._unsent.append((letter.number, letter.encode()))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -21,6 +22,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.ports import free_port
 from tests.support.project import committed
 from tests.system.deploy.debian_root import CACHE
+from tests.system.deploy.disks import mount_disk, mount_share
 from tests.system.deploy.first_year.clock import SharedClock
 from tests.system.deploy.first_year.offices import NAMES, Traffic
 from tests.system.deploy.first_year.province import Province
@@ -28,14 +30,14 @@ from tests.system.deploy.systemd_guest import boot_guest
 from tests.system.deploy.systemd_root import build_next_package, get_cached
 from tests.system.deploy.windows_computer import build_installer
 
-#: The documents, the database and the queues share one small disk. The backup has another.
+#: The documents, the database and the queues share one small disk. The backup is on a share.
 _MOUNT_DISK = """\
 for name in axis postgresql rabbitmq; do
-    mkdir /mnt/disk/$name /var/lib/$name
-    mount --bind /mnt/disk/$name /var/lib/$name
+    mkdir /mnt/disk/data/$name /var/lib/$name
+    mount --bind /mnt/disk/data/$name /var/lib/$name
 done
-mkdir /srv/backup
-mount -t tmpfs -o size=3G,mode=755 backup /srv/backup
+mkdir /mnt/disk/share/export /srv/backup
+mount --bind /mnt/disk/share/export /srv/backup
 """
 _ISSUE_TLS = """\
 new="openssl req -x509 -newkey rsa:2048 -noenc -days 1500"
@@ -75,18 +77,6 @@ def join_network(pid: int | str) -> Iterator[None]:
 
 
 @contextmanager
-def mount_disk(folder: Path) -> Iterator[Path]:
-    script = (
-        "mkdir $0; truncate -s 4G $0.img; mkfs.ext4 -q $0.img; mount -o loop $0.img $0; rm $0.img"
-    )
-    subprocess.run(["sh", "-ec", script, folder], check=True)
-    try:
-        yield folder
-    finally:
-        subprocess.run(["umount", folder], check=True)
-
-
-@contextmanager
 def open_province(folder: Path, seed: int) -> Iterator[Province]:
     """Start in March of the next year, while all offices still use the national axis."""
     release, year = get_release(), datetime.now(VIETNAM_TIMEZONE).year + 1
@@ -94,7 +84,11 @@ def open_province(folder: Path, seed: int) -> Iterator[Province]:
     subprocess.run(["sh", "-ec", _ISSUE_TLS], cwd=folder / "tls", check=True, capture_output=True)
     with ExitStack() as stack:
         enter = stack.enter_context
-        guest = enter(boot_guest(packages=release, disk=enter(mount_disk(folder / "disk"))))
+        (disks := folder / "disks").mkdir()
+        enter(mount_disk(disks / "data"))
+        share = enter(mount_share(enter(mount_disk(disks / "remote")), disks / "share"))
+        guest = enter(boot_guest(packages=release, disk=disks))
+        stack.callback(share.send_signal, signal.SIGCONT)
         guest.follow(_MOUNT_DISK)
         enter(join_network(guest.init_pid))
         clock = SharedClock(guest.root, enter(time_machine.travel(datetime.now(VIETNAM_TIMEZONE))))
@@ -107,4 +101,6 @@ def open_province(folder: Path, seed: int) -> Iterator[Province]:
         stack.callback(traffic.stop)
         traffic.repeat(traffic.send_letter, 2.0)
         traffic.repeat(traffic.rest_of_country.work)
-        yield Province(guest, clock, traffic, release, folder, inbox, crl_site, offices, year)
+        yield Province(
+            guest, share, clock, traffic, release, folder, inbox, crl_site, offices, year
+        )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shutil
+import signal
 import subprocess
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -29,15 +30,11 @@ from tests.system.manual.pages import PAGES, blocks, follow
 
 WITNESS = "env AXIS_CONFIG=/srv/witness/axis.toml /srv/witness/usr/lib/axis/bin/axis witness"
 AGENT = (rf"{PROGRAM}\Scripts\axis.exe", "agent")
-#: These differ from a real installation's settings only in the timing of the health checks. The
-#: server shares its cores with all offices, and a skip would make one slow answer a long outage.
+#: The province only names its servers. Every limit and interval keeps its shipped value.
 SETTINGS = """
 [trust]
 crl_urls = ["{crls}/root.crl", "{crls}/issuing.crl"]
-[doctor]
-answer_s = 20.0
 [alerts]
-every_s = 10.0
 mail_to = ["truc@example.vn"]
 smtp_host = "localhost"
 smtp_port = {smtp_port}
@@ -55,19 +52,26 @@ def install(p: Province) -> tuple[str, ...]:
     answers = "--host localhost --province H41 --backup /srv/backup --admins hoa,nam"
     tls = "--certificate /srv/safe/server.pem --key /srv/safe/server.key"
     follow(p.guest, "install.md", answers=f"{answers} {tls} {RECOVERY_KEY}")
+    p.run_as_root("passwd hoa")
+    p.run_as_root("passwd nam")
+    p.run_as_root("printf '#!/bin/sh\\necho MAT-KHAU' | install /dev/stdin /opt/type-password")
     p.key = p.run("axis ledger key 2>/dev/null").strip()
-    p.run(
+    p.run_as_root(
         "mkdir /srv/witness\ndpkg-deb --extract /mnt/packages/axis_*.deb /srv/witness\n"
         f'printf \'home = "/srv/witness/home"\\n[witness]\\nlogs = ["{p.key}"]\\n\''
         " > /srv/witness/axis.toml"
     )
-    witness = p.run(f"{WITNESS} init 2>/dev/null\nsystemd-run -q {WITNESS} serve").strip()
-    p.run(
-        "axis cert init-ca trial-ca\nfor kind in anchors intermediates; do\n"
-        "sudo -u axis cp trial-ca/$kind/* /var/lib/axis/certs/$kind; done\n"
+    p.run_as_root(f"{WITNESS} init > witness.vkey\nsystemd-run -q {WITNESS} serve")
+    witness = (p.desk / "witness.vkey").read_text().strip()
+    p.run_as_root(
+        "axis cert init-ca trial-ca\ninstall -m 644 trial-ca/anchors/root.pem root.pem\n"
         "install -o axis /srv/safe/ca.pem tls-ca.pem\n"
         f"printf '{PASSWORD.decode()}' | install -o axis -m 600 /dev/stdin smtp.password\n"
         f"printf {SECRET} | install -o axis -m 600 /dev/stdin vdxp.secret"
+    )
+    fingerprint = '"$(openssl x509 -in root.pem -noout -fingerprint -sha256)"'
+    p.run(
+        f"axis cert trust root.pem trial-ca/intermediates/issuing.pem --fingerprint {fingerprint}"
     )
     for file in (p.desk / "trial-ca/crls").iterdir():
         p.crl_site.files[f"/{file.name}"] = lambda _, file=file: file.read_bytes()
@@ -75,22 +79,19 @@ def install(p: Province) -> tuple[str, ...]:
     notary = f'[notary]\nwitnesses = ["http://127.0.0.1:8047 {witness}"]\nwitness_quorum = 1\n'
     more = SETTINGS.format(crls=p.crl_site.url, smtp_port=p.inbox.port, smtp_user=USER.decode())
     settings.write_text(settings.read_text().replace("[notary]\n", notary) + more)
-    p.run("systemctl restart axis")
-    p.run("axis alert silence 'clock.*' --for 400d --why 'the test skips time'")
-    # PostgreSQL would take each skip for a timeout of the backup's connection, and close it.
-    no_timeout = "alter system set wal_sender_timeout = 0"
-    p.run(f"sudo -iu postgres psql -c '{no_timeout}' -c 'select pg_reload_conf()'")
+    p.run_as_root("systemctl restart axis")
 
     first, second, *_ = blocks(PAGES / "province.md")
     others = [f"{DEPARTMENT},Sở Y tế,provincial,{H41}"]
     others += [f"{code},{NAMES[code]},commune,{H41}" for code in (COMMUNE, MERGED, VILLAGE)]
-    output = p.guest.follow(first, instead={"\nEND_OF": "\n".join(["", *others, "END_OF"])})
+    output = p.run(first.replace("\nEND_OF", "\n".join(["", *others, "END_OF"])), by="nam")
     secret = re.search(r"(?m)^[\w-]{32,}$", output)[0]
     p.eoffice = EOffice(p.traffic, secret, p.folder / "tls/ca.pem")
     p.stack.callback(p.eoffice.http.close)
     p.traffic.repeat(p.eoffice.work)
-    link = {"https://vxp.example.vn": p.traffic.nation.url, "-id h41": f"-id {SYSTEM}"}
-    p.guest.follow(second, instead=link)
+    example = "https://vxp.example.vn --system-id h41"
+    assert example in second
+    p.run(second.replace(example, f"{p.traffic.nation.url} --system-id {SYSTEM}"))
     _register(p, H41, p.eoffice)
     return ()
 
@@ -152,7 +153,7 @@ def merge_communes(p: Province) -> tuple[str, ...]:
     p.run(f"axis office merge {MERGED} --into {VILLAGE} --on {p.year}-07-01 --basis 'NQ 1678'")
     p.traffic.successors[MERGED] = VILLAGE
     p.skip_to(datetime(p.year, 6, 30, 23, 50, tzinfo=VIETNAM_TIMEZONE))
-    p.clock.skip_to(datetime(p.year, 6, 30, 23, 59, 50, tzinfo=VIETNAM_TIMEZONE))
+    p.advance_to(datetime(p.year, 6, 30, 23, 59, 50, tzinfo=VIETNAM_TIMEZONE))
     p.wait_for_letters(10)
     return ()
 
@@ -170,7 +171,7 @@ def lose_national_axis(p: Province) -> tuple[str, ...]:
     p.wait_for_letters(8)
     p.skip(minutes=6)
     p.wait_for_alert("doctor.peer-down")
-    p.skip_to(datetime.now(VIETNAM_TIMEZONE) + timedelta(days=1), "vdxp")
+    p.skip_to(datetime.now(VIETNAM_TIMEZONE) + timedelta(hours=25), "vdxp")
     p.wait_for_letters(8)
     p.skip(minutes=3)
     p.wait_for_letters(6)
@@ -181,25 +182,60 @@ def lose_national_axis(p: Province) -> tuple[str, ...]:
 def fill_disk(p: Province) -> tuple[str, ...]:
     """The disk of the documents, the database and the queues fills up to its last byte."""
     p.skip_to_month(10)
-    free = "$(df -B1 --output=avail /mnt/disk | tail -1)"
-    p.run(f"fallocate -l $(({free} - 500000000)) /mnt/disk/first")
+    free = "$(df -B1 --output=avail /mnt/disk/data | tail -1)"
+    p.run_as_root(f"fallocate -l $(({free} - 500000000)) /mnt/disk/data/first")
     p.wait_for_alert("doctor.disk-full")
-    p.run("cat /dev/zero > /mnt/disk/rest || true")
+    p.run_as_root("cat /dev/zero > /mnt/disk/data/rest || true")
     for minutes in (6, 3):
-        p.skip(minutes=minutes)
+        p.clock.skip_to(datetime.now(VIETNAM_TIMEZONE) + timedelta(minutes=minutes))
         p.wait_for_letters(10)
-    p.run("rm /mnt/disk/first /mnt/disk/rest")
+    p.run_as_root("rm /mnt/disk/data/first /mnt/disk/data/rest")
+    p.wait_for_arrivals()
+    p.run("axis clock confirm --yes")  # the full database could not have stored it
     return ("doctor.disk-full",)
 
 
 def fill_backup_disk(p: Province) -> tuple[str, ...]:
     """The backup server has no room for the next part of the database's log."""
-    p.run("cat /dev/zero > /srv/backup/x || truncate --size -8192 /srv/backup/x")
-    p.run("sudo -iu postgres psql -c 'select pg_switch_wal()'")
-    p.wait_for_alert("doctor.backup-unreachable")
-    p.wait_for_letters(10)
-    p.run("rm /srv/backup/x")
+    p.run_as_root("fallocate -l 4G /mnt/disk/remote/x || cat /dev/zero >> /mnt/disk/remote/x || :")
+    p.run_as_root("truncate --size -8192 /mnt/disk/remote/x")
+    p.run_as_root("sudo -iu postgres psql -c 'select pg_switch_wal()'")
+    _work_without_backup(p)
+    p.run_as_root("rm /mnt/disk/remote/x")
     return ("doctor.backup-unreachable",)
+
+
+def hang_backup_share(p: Province) -> tuple[str, ...]:
+    """The backup server stops answering. The later restore needs the backup to continue."""
+    p.share.send_signal(signal.SIGSTOP)
+    _work_without_backup(p)
+    p.share.send_signal(signal.SIGCONT)
+    return ("doctor.backup-unreachable",)
+
+
+def replace_administrator(p: Province) -> tuple[str, ...]:
+    """Nam, who knows the eOffice system's secret, leaves. Lan gives all later approvals."""
+    (remove,) = re.findall(r"`(axis admin remove nam)`", (PAGES / "access.md").read_text())
+    (departure,) = p.read_rows(f"{remove} --yes")
+    assert "admin.departed" in p.run("if axis status; then false; fi", by="nam")
+    steps = {step["kind"]: step["command"] for step in departure["remaining"]}
+    p.run_as_root(f"{steps['group']}\n{steps['os-account']}\n({steps['processes']}) || [ $? = 1 ]")
+
+    nam = EOffice(p.traffic, p.eoffice.secret, p.folder / "tls/ca.pem")
+    p.eoffice.secret = p.run("axis system secret new eoffice 2>/dev/null").strip()
+    with nam.http:
+        assert nam.is_admitted()
+        p.run(f"{steps['credential']} --yes")
+        p.wait_until_empty(nam.is_admitted, 10)
+    (departure,) = p.read_rows(f"{remove} --yes")
+    assert [step["kind"] for step in departure["remaining"]] == ["recipients"]
+
+    assert "doctor.few-administrators" in p.run("axis doctor --only administrators || [ $? = 1 ]")
+    p.run_as_root("adduser --gecos Lan lan\nadduser lan axis-admin")
+    p.run("axis admin add lan --all --why 'QĐ 12/QĐ-STTTT'")
+    p.colleague = "lan"
+    p.run("axis doctor --only administrators", by="lan")
+    return ()
 
 
 def change_key(p: Province) -> tuple[str, ...]:
@@ -218,7 +254,6 @@ def restore_last_night(p: Province) -> tuple[str, ...]:
     saved = {copy.id for copy in nation.select(status="done")}
     night = datetime.now(VIETNAM_TIMEZONE)
     p.skip(hours=8)
-    p.run("systemctl start axis-backup-files")
     p.wait_for_letters(20)
 
     restore, requeue, start = blocks(PAGES / "backup.md", root_steps=True, section="Restore")
@@ -228,7 +263,11 @@ def restore_last_night(p: Province) -> tuple[str, ...]:
     p.before_restore = range(first, len(p.traffic.letters) + 1)
     confirmed = [copy for copy in nation.select(status="done", kind="edoc") if copy.id not in saved]
     p.run_with_approval('axis recovery resume --yes --why "khôi phục bản sao lưu đêm qua"')
-    p.run(f"{requeue}{start.strip()} || [ $? = 1 ]")
+    p.run(requeue)
+    p.run_as_root(f"{start.strip()} || [ $? = 1 ]")
+    # The background checks start within a minute. A skip before that would make them overdue.
+    consequences = ("doctor.peer-held", "doctor.peer-further-failure")
+    p.wait_until_empty(lambda: p.list_alerts(*consequences) != ["recovery.items-open"])
     p.wait_for_alert("recovery.items-open")
 
     p.eoffice.repair()
@@ -260,8 +299,7 @@ def pass_new_year(p: Province) -> tuple[str, ...]:
     midnight = datetime(p.year + 1, 1, 1, tzinfo=VIETNAM_TIMEZONE)
     p.skip_to(midnight - timedelta(minutes=10))
     for moment in (midnight, midnight + timedelta(hours=7)):
-        p.clock.skip_to(moment - timedelta(seconds=10))
-        p.run("systemctl start axis-backup-files")
+        p.advance_to(moment - timedelta(seconds=10))
         p.wait_for_letters(10)
     return ()
 
@@ -269,17 +307,29 @@ def pass_new_year(p: Province) -> tuple[str, ...]:
 def renew_token(p: Province) -> tuple[str, ...]:
     """The first day's tokens and its permission for unsigned packages expire."""
     alerts = ("doctor.token-ends", "doctor.policy-ends")
-    p.skip_to(datetime(p.year + 1, 2, 26, 9, tzinfo=VIETNAM_TIMEZONE), *alerts)
+    p.advance_to(datetime(p.year + 1, 2, 25, 9, tzinfo=VIETNAM_TIMEZONE))
     # The agent asks for a renewal at its start, and its timer ignores the skipped time.
     p.computer.wine.run("net", "stop", "AxisAgent")
     p.wait_until_empty(p.computer.list_programs)
     p.computer.wine.run("net", "start", "AxisAgent")
+    p.wait_until_empty(lambda: sorted(p.list_alerts("clock.gap")) != sorted(alerts))
+    p.skip(hours=25)
     p.wait_for_alert("doctor.token-ends")  # both alerts are due at the same time
     _give_token(p, "--rotate")
     p.run(f"axis policy signing eoffice legacy-unsigned --until {p.year + 2}-03-09 --why 'gia hạn'")
-    p.wait_until_empty(p.list_alerts)
+    p.wait_for_resolution()
     p.skip_to(datetime(p.year + 1, 3, 16, 9, tzinfo=VIETNAM_TIMEZONE))
     return alerts
+
+
+def _work_without_backup(p: Province) -> None:
+    """Check that the outage is reported, and that letters and the console do not wait for it."""
+    p.is_backup_down = True
+    p.wait_for_alert("doctor.backup-unreachable")
+    p.skip(minutes=3)  # a consequence would now send an alert of its own
+    p.wait_for_arrivals()
+    p.eoffice.http.get(f"{URL}/console/signin", timeout=30).raise_for_status()
+    p.is_backup_down = False
 
 
 def _register(p: Province, code: str, system) -> None:
