@@ -76,15 +76,19 @@ def onboard(guest: Guest) -> None:
     follow(guest, "onboard.md", "Rehearse")
 
 
-def send_document(guest: Guest, number: str) -> None:
-    """Send a document from the eOffice system of the onboarding guide to its agent."""
+def sign_document(guest: Guest, number: str) -> str:
+    """Return the file of a new document from the onboarding guide's eOffice system to its agent."""
     guest.follow(
         f"axis envelope new --from G22 --to H49.12 --number {number} --notation VPCP-TTĐT "
         f"--subject Thử --signer An --place Huế --attachment cong-van.txt --output {number}.edxml\n"
         f"axis envelope sign {number}.edxml --key trial-ca/offices/G22.key "
         f"--certificate trial-ca/offices/G22.pem --output {number}-signed.edxml\n"
-        f"axis send {number}-signed.edxml\n"
     )
+    return f"{number}-signed.edxml"
+
+
+def send_document(guest: Guest, number: str) -> None:
+    guest.follow(f"axis send {sign_document(guest, number)}\n")
 
 
 def list_administrators(guest: Guest) -> set[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -11,13 +12,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.paths import CHECKOUT
+from axis import __version__
 from tests.system.deploy.debian_root import CACHE, SUITES
+from tests.system.deploy.first_year.opening import get_release
 from tests.system.deploy.guest_checks import (
     check_delivery_through_nginx,
     check_health,
     find_secrets_in_backup,
     send_document,
+    sign_document,
 )
 from tests.system.deploy.systemd_guest import Guest, boot_guest
 from tests.system.deploy.systemd_root import build_package, export_revision
@@ -39,13 +42,13 @@ PORTS = {4369, 5672, 15672, 25672}
 
 @pytest.fixture(scope="module")
 def packages() -> Iterator[Path]:
-    """A folder with the package, and with the source and package of 1.1.0 in ``old``."""
+    """A folder with the released package, and with the source and package of 1.1.0 in ``old``."""
     CACHE.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="packages-", dir=CACHE) as name:
         (folder := Path(name)).chmod(0o755)
         export_revision(RELEASE, folder / "old")
         build_package(folder / "old", folder / "old", "0")
-        build_package(CHECKOUT, folder, "1")
+        shutil.copy(next(get_release().glob("axis_*.deb")), folder)
         yield folder
 
 
@@ -176,6 +179,32 @@ def check_shared_broker_is_left_alone(guest: Guest) -> None:
     damage_data(guest)
     assert "setup.broker-failed" in guest.follow(REBUILD)
     assert (guest.root / DATA / "rabbit@truc/schema.DAT").read_text() == "damaged\n"
+
+
+def test_the_last_release_is_upgraded_with_documents_under_way(packages):
+    with boot_guest(packages=packages) as guest:
+        install(guest, "/mnt/packages/old")
+        follow(guest, packages / "old/docs/operate/onboard.md")
+        guest.follow("systemctl disable --now axis-agent\n")
+        send_document(guest, "1")  # it waits in the mailbox, and the next one in RabbitMQ
+        guest.follow("axis ledger key > old.vkey\naxis ledger export --output old-ledger\n")
+        guest.follow("systemctl stop axis\n")
+        guest.follow(f"axis send --timeout 3 {sign_document(guest, '2')} || [ $? = 3 ]\n")
+        queues = guest.follow("rabbitmqctl list_queues -p axis name messages\n")
+        assert re.search(r"intake\S*\t1\n", queues)
+        assert len(list(guest.root.glob("srv/truc/inbox/*/*.edxml"))) == 1
+
+        command, *_ = blocks(PAGES / "upgrade.md", root_steps=True)
+        guest.follow(command, instead={"./axis_VERSION_amd64": "/mnt/packages/*"})
+        assert __version__ in guest.follow("axis --version\nsystemctl enable --now axis-agent\n")
+        send_document(guest, "3")
+        for number in ("7816", "1", "2", "3"):
+            check_delivery_through_nginx(guest, number)
+        assert "12/BC-UBND" in guest.follow("axis inbox vpcp\n")
+        check_health(guest, ["axis", "axis-agent"])
+        guest.follow("axis audit consistency\naxis ledger verify\n")
+        guest.follow("axis audit export audit.zip --from 7d --until today --why 'nâng cấp'\n")
+        guest.follow("axis audit verify audit.zip --key old.vkey --with old-ledger\n")
 
 
 def test_the_last_release_moves_to_debian_13_with_documents_under_way(packages):
