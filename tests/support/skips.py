@@ -11,6 +11,7 @@ import pytest
 EXPECTED_REASONS = (
     "needs a checkout that other accounts can read",
     "needs the file locks of Windows",
+    "needs Go 1.26",
     "needs PowerShell 7",
     "needs the .NET SDK",
     "needs the Government's EdXML102 library",

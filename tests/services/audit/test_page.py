@@ -29,6 +29,7 @@ from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
 from axis.workers.notary.process import sequence_pending_entries
 from tests.support.documents import G22, H41, document, package
+from tests.support.go import find_go
 from tests.support.installation import Installation, build
 from tests.support.paths import CHECKOUT
 from tests.support.time_stamp_authority import DevelopmentTsa
@@ -156,7 +157,7 @@ def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         script.chmod(0o755)
     for name in ("AXIS_HOME", "AXIS_CONFIG"):
         monkeypatch.delenv(name, raising=False)
-    if go := shutil.which("go"):  # the user's choice, because /usr/bin may have an older one
+    if go := find_go():
         (programs / "go").symlink_to(go)
     monkeypatch.setenv("PATH", f"{programs}:/usr/bin:/bin:/usr/local/bin:/usr/local/go/bin")
     monkeypatch.setenv("GOFLAGS", "-mod=mod")
@@ -170,7 +171,7 @@ def test_a_reader_goes_from_the_key_to_the_verdict_as_the_page_says(
     assert tools.is_dir()
     said = ""
     for block in blocks():
-        if "go build" in block and shutil.which("go") is None:
+        if "go build" in block and find_go() is None:
             continue
         done = desk.run(f"axis notary --once\n{block}")  # the desk has no running notary
         assert done.returncode == 0, f"{block}\n{done.stdout}\n{done.stderr}"

@@ -30,6 +30,7 @@ from axis.settings import NotarySettings, Settings
 from axis.store import ledger
 from axis.store.engine import transaction
 from axis.workers.notary.process import sequence_pending_entries
+from tests.support.go import find_go
 from tests.support.ledger import sealed
 from tests.support.paths import CHECKOUT
 from tests.support.saved_text import SAVED_FORMS
@@ -48,9 +49,9 @@ Done = subprocess.CompletedProcess[str]
 @pytest.fixture(scope="session")
 def go(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The reader in Go, built; skips where there is no Go or its modules cannot be had."""
-    tool = shutil.which("go") or shutil.which("go", path="/usr/local/go/bin")
+    tool = find_go()
     if tool is None:
-        pytest.skip("no Go toolchain on this machine")
+        pytest.skip("needs Go 1.26")
     program = tmp_path_factory.mktemp("reader") / "reader"
     built = subprocess.run(
         [tool, "build", "-o", str(program), "."],
