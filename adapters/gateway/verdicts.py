@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from datetime import datetime
 from typing import Final
@@ -38,7 +39,8 @@ class VerdictWaiter:
         """
         self._load = load
         self._waiting: dict[UUID, set[asyncio.Future[VerdictWithDeliveries]]] = {}
-        self._since: dict[asyncio.Future[VerdictWithDeliveries], datetime] = {}
+        #: the time of each submission, and the monotonic time at which its notice is overdue
+        self._since: dict[asyncio.Future[VerdictWithDeliveries], tuple[datetime, float]] = {}
         self._notified: set[UUID] = set()  #: packages whose notice came without the verdict
         self._has_notified = asyncio.Event()
 
@@ -51,7 +53,7 @@ class VerdictWaiter:
         """
         future: asyncio.Future[VerdictWithDeliveries] = asyncio.get_running_loop().create_future()
         if since is not None:
-            self._since[future] = since
+            self._since[future] = since, time.monotonic() + POLL_AFTER_S
         self._waiting.setdefault(package_id, set()).add(future)
         future.add_done_callback(lambda done: self._forget(package_id, done))
         return future
@@ -109,7 +111,10 @@ class VerdictWaiter:
         A verdict that was polled from the database is skipped if it may be outdated.
         """
         for future in list(self._waiting.get(package_id, ())):
-            is_old = not is_new and is_stale_refusal(verdict.package, self._since.get(future))
+            since, due = self._since.get(future, (None, 0.0))
+            # The stored verdict does not show yet which deliveries a resubmission reopens.
+            is_early = since and verdict.package.received_at < since and time.monotonic() < due
+            is_old = not is_new and (is_early or is_stale_refusal(verdict.package, since))
             if not future.done() and not is_old:
                 future.set_result(verdict)
 
