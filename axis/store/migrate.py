@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 _LOCK_TIMEOUT_MS: Final = 250
 _MAX_ATTEMPTS: Final = 240
 _LOCK_NOT_AVAILABLE: Final = "55P03"  # SQLSTATE
+#: Only the previous release uses these columns, so the next one can drop them.
+_OBSOLETE_COLUMNS: Final = frozenset({("document_search", "offices")})
 
 
 def upgrade_schema(engine: sa.Engine, revision: str = "head") -> str:
@@ -90,8 +92,10 @@ def find_schema_differences(engine: sa.Engine) -> list[Any]:
 
     with transaction(engine) as connection:
 
-        def is_ours(schema_item: Any, _name: object, kind: str, *_: object) -> bool:
-            """Skip indexes that are defined only for another database dialect."""
+        def is_ours(schema_item: Any, name: object, kind: str, *_: object) -> bool:
+            """Skip obsolete columns, and indexes that only another database dialect has."""
+            if kind == "column":
+                return (schema_item.table.name, name) not in _OBSOLETE_COLUMNS
             only = schema_item.info.get("only") if kind == "index" else None
             return only in (None, connection.dialect.name)
 

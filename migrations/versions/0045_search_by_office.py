@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 from alembic import op
-from sqlalchemy.dialects import postgresql
 
 from axis.store.tables.base import JsonType
 
@@ -40,8 +39,10 @@ def upgrade() -> None:
         sa.Column("name", sa.String(255), primary_key=True),
     )
     op.create_index("ix_refused_claim_name", "refused_claim", ["name"])
-    op.execute("alter table document_search drop column offices")
-    _create_word_index("words")
+    # Processes of 1.1.0 still use this column during an upgrade without an outage.
+    with op.batch_alter_table("document_search") as table:
+        table.alter_column("offices", nullable=True)
+    _replace_word_index("words")
     for privilege in _PRIVILEGES if _has_auditor_role() else ():
         op.execute(f"grant {privilege} to axis_auditor")
 
@@ -52,18 +53,17 @@ def downgrade() -> None:
         op.execute(f"revoke {privilege} from axis_auditor")
     op.drop_table("refused_claim")
     op.execute("delete from document_search")
-    op.execute("drop index if exists ix_document_search_words")
-    offices = sa.Text().with_variant(postgresql.ARRAY(sa.Text), "postgresql")
     with op.batch_alter_table("document_search") as table:
-        table.add_column(sa.Column("offices", offices, nullable=False))
-    _create_word_index("words", "offices")
+        table.alter_column("offices", nullable=False)
+    _replace_word_index("words", "offices")
     op.execute("alter table peer_held_item drop column header")
     for name, table_name, _, _ in _INDEXES:
         op.drop_index(name, table_name)
 
 
-def _create_word_index(*columns: str) -> None:
+def _replace_word_index(*columns: str) -> None:
     if op.get_bind().dialect.name == "postgresql":
+        op.drop_index("ix_document_search_words", "document_search")
         op.create_index(
             "ix_document_search_words", "document_search", list(columns), postgresql_using="gin"
         )

@@ -19,6 +19,8 @@ from axis.store.migrate import (
 )
 from tests.support.ports import REFUSING
 
+LAST_RELEASE = "0044_installation_records"
+
 
 @pytest.fixture(params=["sqlite", "postgresql"])
 def empty(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[sa.Engine]:
@@ -44,6 +46,30 @@ def test_every_revision_can_be_taken_back_and_done_again(empty: sa.Engine) -> No
     assert sa.inspect(empty).get_table_names() == ["alembic_version"]
     upgrade_schema(empty)
     assert find_schema_differences(empty) == []
+
+
+def read_columns(engine):
+    return {
+        (table, column["name"]): column
+        for (_, table), columns in sa.inspect(engine).get_multi_columns().items()
+        for column in columns
+    }
+
+
+def test_processes_of_the_last_release_can_use_the_upgraded_schema(empty):
+    upgrade_schema(empty, LAST_RELEASE)
+    before = read_columns(empty)
+    upgrade_schema(empty)
+    after = read_columns(empty)
+
+    assert before.keys() - after.keys() == set()
+    tables = {table for table, _ in before}
+    for key, column in after.items():
+        if key in before:
+            assert str(column["type"]) == str(before[key]["type"]), key
+            assert column["nullable"] or not before[key]["nullable"], key
+        elif key[0] in tables:
+            assert column["nullable"] or column["default"] is not None, key
 
 
 def test_upgrading_again_changes_nothing(empty: sa.Engine) -> None:
