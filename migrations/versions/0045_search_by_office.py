@@ -40,8 +40,8 @@ def upgrade() -> None:
     )
     op.create_index("ix_refused_claim_name", "refused_claim", ["name"])
     # Processes of 1.1.0 still use this column during an upgrade without an outage.
-    with op.batch_alter_table("document_search") as table:
-        table.alter_column("offices", nullable=True)
+    with op.batch_alter_table("document_search") as batch:
+        batch.alter_column("offices", nullable=True)
     _replace_word_index("words")
     for privilege in _PRIVILEGES if _has_auditor_role() else ():
         op.execute(f"grant {privilege} to axis_auditor")
@@ -53,8 +53,8 @@ def downgrade() -> None:
         op.execute(f"revoke {privilege} from axis_auditor")
     op.drop_table("refused_claim")
     op.execute("delete from document_search")
-    with op.batch_alter_table("document_search") as table:
-        table.alter_column("offices", nullable=False)
+    with op.batch_alter_table("document_search") as batch:
+        batch.alter_column("offices", nullable=False)
     _replace_word_index("words", "offices")
     op.execute("alter table peer_held_item drop column header")
     for name, table_name, _, _ in _INDEXES:
