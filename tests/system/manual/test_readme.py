@@ -98,6 +98,8 @@ def test_the_examples_run_on_the_showcase_despite_the_files_of_an_earlier_one(tm
         try:
             assert any("Ctrl-C" in line for line in showcase.stdout)
             checkout.follow_readme()
+            checkout.run("./run stop")
+            assert showcase.wait(30) == 0
         finally:
             showcase.terminate()
             showcase.communicate()
