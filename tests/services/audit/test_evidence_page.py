@@ -243,6 +243,10 @@ def test_a_later_or_foreign_fingerprint_leaves_the_page_unconfirmed(
     assert reader.wait_for_state() == "valid"
     reader.page.fill("#published", "0" * 64)
     assert reader.wait_for_state() == "unverified"
+    reader.page.fill("#published", str(signer.verifier))
+    assert reader.wait_for_state() == "valid"
+    reader.page.fill("#published", f"{signer.verifier.name}+00000000+AQ{'A' * 42}")
+    assert reader.wait_for_state() == "unverified"
     assert "{" not in reader.page.inner_text("#verdict")
     assert Axe().run(reader.page).response["violations"] == []
 

@@ -441,6 +441,8 @@ def test_the_files_own_page_shows_the_selection_and_keeps_texts_as_text(history,
     assert "</script><img src=x>" in page.inner_text("#selection")
     page.set_input_files("#archive", history.folder / "a.zip")
     expect(page.locator("#verdict")).to_have_attribute("data-title", "noKey", timeout=60_000)
+    page.fill("#published", history.first_key)
+    expect(page.locator("#verdict")).to_have_attribute("data-state", "valid")
     page.fill("#published", history.fingerprint.lower())
     page.click("#language")
     verdict = json.loads(

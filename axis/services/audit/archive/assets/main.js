@@ -21,7 +21,7 @@ const TEXTS = {
   noKeyDetail: ["The file agrees with its own key, but anyone can make a key. Enter the fingerprint that the operator of the axis has published.",
     "Tệp khớp với khóa đi kèm, nhưng ai cũng có thể tự tạo khóa. Hãy nhập mã vân tay do đơn vị vận hành Trục công bố."],
   selectFile: ["1. The audit file (ZIP), or all files that were extracted from it", "1. Tệp kiểm toán (ZIP) hoặc toàn bộ các tệp đã giải nén"],
-  enterFingerprint: ["2. The published fingerprint (64 characters)", "2. Mã vân tay đã công bố (64 ký tự)"],
+  enterFingerprint: ["2. The published fingerprint (64 characters) or ledger key", "2. Mã vân tay (64 ký tự) hoặc khóa sổ cái đã công bố"],
   selectReferences: ["3. What you got elsewhere: checkpoints, receipts, the earlier audit file or ledger copies (ZIP)",
     "3. Tài liệu đối chiếu lấy từ nguồn khác: điểm kiểm tra, biên nhận, tệp kiểm toán trước hoặc bản sao sổ cái (ZIP)"],
   staysLocal: ["Files are checked on this computer and are not sent anywhere.", "Tệp được kiểm tra ngay trên máy tính này, không gửi đi nơi khác."],
@@ -104,7 +104,7 @@ class AuditPage {
       const [first, ...rest] = tell([name, facts]);
       return [first.charAt(0).toUpperCase() + first.slice(1), rest, name.includes(".") && "."];
     });
-    const { verdict, error } = this, entered = this.inputs.enterFingerprint.value.replace(/[\s:-]/g, "").toUpperCase();
+    const { verdict, error } = this, entered = readFingerprint(this.inputs.enterFingerprint.value);
     if (this.isBusy) return ["checking", "checking", this.progress];
     if (error) return [...Array(2).fill(UNDECIDED.includes(error.message) ? "unverified" : "invalid"), ...explain(error.message, error.facts)];
     if (!verdict) return ["unverified", "waiting", say("waitingDetail")];

@@ -43,6 +43,12 @@ async function supportsEd25519() {
 
 const toFingerprint = (key) => hashToHex(fromHex(SPKI_PREFIX), key).toUpperCase();
 
+/** Returns the digits of a typed fingerprint, or the fingerprint of a pasted verifier key. */
+function readFingerprint(text) {
+  const key = text.match(/\+[0-9a-f]{8}\+([A-Za-z0-9+/]{44})/);
+  return key ? toFingerprint(fromBase64(key[1]).subarray(1)) : text.replace(/[\s:-]/g, "").toUpperCase();
+}
+
 /** The ledger's key. The logs of all years have the same key under different names. */
 class LedgerKey {
   /** Without `canVerify`, every signature passes, and the caller must not report success. */

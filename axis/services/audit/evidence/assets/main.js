@@ -122,7 +122,7 @@ class EvidencePage {
 
   renderChecks() {
     const oninput = (event) => {
-      this.entered = event.target.value.replace(/[\s:-]/g, "").toUpperCase();
+      this.entered = readFingerprint(event.target.value);
       this.drawBanner();
     };
     const onchange = (event) => this.isBusy || this.select(event.target);
