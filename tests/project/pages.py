@@ -19,6 +19,7 @@ from axis import errors
 from axis.commands.support.language import activate_language, translate
 from axis.formats.json_schema import build_schemas
 from axis.ledger.entry import LedgerLeaf
+from axis.manual import MANUAL_REFERENCE
 from axis.services.audit.archive.page import render_verifier_page
 from cli import SUMMARIES
 from tests.project import catalogue, synchronous_client
@@ -97,11 +98,13 @@ def errors_page(lang: errors.Lang) -> str:
         if code.partition(".")[0] != area:
             area = code.partition(".")[0]
             page += f"\n## {area}\n"
+        text, hint = (entry.en, entry.hint_en) if lang == "en" else (entry.vi, entry.hint_vi)
         page += (
-            f"\n### `{code}`\n> {_escape(entry.text(lang))}\n\n"
-            f"{category}: `{entry.fault.value}`. {next_step}: {_escape(entry.hint(lang))}.\n"
+            f"\n### `{code}`\n> {_escape(text)}\n\n"
+            f"{category}: `{entry.fault.value}`. {next_step}: {_escape(hint)}.\n"
         )
-    return page
+    up = "" if lang == "en" else "../"
+    return MANUAL_REFERENCE.sub(lambda m: f"[{m[1]}]({up}{m[1]}{m[2] or ''})", page)
 
 
 def settings_page() -> str:

@@ -80,6 +80,10 @@ def test_the_settings_file_of_a_wheel_needs_no_checkout(
     assert "./run" not in text
 
 
+def test_the_generated_reference_needs_no_checkout() -> None:
+    assert [name for name, page in REFERENCE.items() if "./run docs" in page()] == []
+
+
 def test_only_code_that_detects_a_checkout_names_its_script() -> None:
     exempt = ("axis/manual.py", "adapters/tools/demo/command.py")
     found = [
