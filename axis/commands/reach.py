@@ -60,10 +60,10 @@ def reach(
     """Show connection status by province, or by office with backlog and phone number.
 
     The state `silent` means that the office's system missed the last connection check, or that it
-    has made no request in the last hour although deliveries are waiting for it. The state `unknown`
-    means that the system is inactive, does not support connection checks and has nothing to fetch.
-    The state `no-system` means that no connected system is assigned to the office, and `outside`
-    that the national axis serves it.
+    has made no request in the last hour although a delivery has waited for two minutes. The state
+    `unknown` means that the system is inactive, does not support connection checks and has no such
+    delivery. The state `no-system` means that no connected system is assigned to the office, and
+    `outside` that the national axis serves it.
 
     \b
     Examples:

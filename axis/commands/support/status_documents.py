@@ -138,12 +138,23 @@ def _print_other_recipients(
             for report, card in zip(reports, cards, strict=True)
         ]
     else:
-        counts = Counter(report.text for report in reports)
         is_telling = any(";" in report.text or not report.is_wanted for report in reports)
-        rows = [[str(count), text] for text, count in counts.most_common() if is_telling]
+        examples = {report.text: report for report in reports}
+        rows = [
+            [_name_group(reporter, examples[text], count), text]
+            for text, count in Counter(report.text for report in reports).most_common()
+            if is_telling
+        ]
     if rows:
         click.echo()
         print_indented_table(rows)
+
+
+def _name_group(reporter: RecipientReporter, example: RecipientReport, count: int) -> str:
+    """Name the only office with some answer, or count the offices."""
+    if count == 1:
+        return _name_recipient(example, *reporter.list_cards([example]))
+    return translate("{count} offices").format(count=count)
 
 
 def _iter_advice(why: DeliveryExplanation, sender: OfficeCard, lang: Lang) -> Iterator[str]:

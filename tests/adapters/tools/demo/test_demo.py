@@ -76,6 +76,7 @@ def test_the_demo_succeeds_and_its_directive_passes_through_aio_pika_and_signxml
     assert _list_evidence_numbers(tmp_path / "demo") == ["7816/VPCP-TTĐT"]
     for code in ("envelope.truncated", "recipient.unknown", "signature.digest-mismatch"):
         assert code in told
+    assert re.search(r"│ +UBND tỉnh Nghệ An .*\(15\)", told)  # the only office that has agreed
     monkeypatch.chdir(get_audit_folder(tmp_path / "demo"))
     verify = re.search(r"\$ axis (audit verify .*)", told)[1]
     assert not (tmp_path / "other.db").exists()
