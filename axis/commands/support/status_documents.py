@@ -154,7 +154,7 @@ def _name_group(reporter: RecipientReporter, example: RecipientReport, count: in
     """Name the only office with some answer, or count the offices."""
     if count == 1:
         return _name_recipient(example, *reporter.list_cards([example]))
-    return translate("{count} offices").format(count=count)
+    return translate("each of {count} offices").format(count=count)
 
 
 def _iter_advice(why: DeliveryExplanation, sender: OfficeCard, lang: Lang) -> Iterator[str]:
