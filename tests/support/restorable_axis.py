@@ -39,10 +39,14 @@ class RestorableAxis(Running):
         self.processes.enter_context(gateway(self.axis, int(self.url.rpartition(":")[2])))
 
     def back_up(self) -> None:
-        _copy_database(Path(str(self.axis.engine.url.database)), self.backup.with_suffix(".db"))
+        """Take a snapshot. The lock keeps the notary's files from overtaking the database."""
+        database = Path(str(self.axis.engine.url.database))
         shutil.rmtree(self.backup, ignore_errors=True)
         unfinished = shutil.ignore_patterns(".*", "*.tmp")
-        shutil.copytree(self.axis.settings.home, self.backup, ignore=unfinished)
+        with closing(sqlite3.connect(database, timeout=60)) as lock:
+            lock.execute("begin immediate")
+            _copy_database(database, self.backup.with_suffix(".db"))
+            shutil.copytree(self.axis.settings.home, self.backup, ignore=unfinished)
 
     def restore(self, *, whole_home: bool) -> None:
         """Put the backup back, as a snapshot of the machine or as the database alone."""
