@@ -137,21 +137,19 @@ def _print_other_recipients(
             [_name_recipient(report, card), report.text]
             for report, card in zip(reports, cards, strict=True)
         ]
-    else:
-        is_telling = any(";" in report.text or not report.is_wanted for report in reports)
+    elif any(";" in report.text or not report.is_wanted for report in reports):
         examples = {report.text: report for report in reports}
-        rows = [
-            [_name_group(reporter, examples[text], count), text]
-            for text, count in Counter(report.text for report in reports).most_common()
-            if is_telling
-        ]
+        counts = Counter(report.text for report in reports).most_common()
+        rows = [[_name_group(reporter, examples[text], count), text] for text, count in counts]
+    else:
+        return
     if rows:
         click.echo()
         print_indented_table(rows)
 
 
 def _name_group(reporter: RecipientReporter, example: RecipientReport, count: int) -> str:
-    """Name the only office with some answer, or count the offices."""
+    """Return the name of a group's only office, or else the number of its offices."""
     if count == 1:
         return _name_recipient(example, *reporter.list_cards([example]))
     return translate("each of {count} offices").format(count=count)
