@@ -41,25 +41,32 @@ MAX_THREADS_OR_DESCRIPTORS = 100
 MAX_DATABASE_CONNECTIONS = 70
 
 
-def list_family(pid: int) -> list[int]:
+def list_children(pid: int) -> list[int]:
     children = []
-    for path in Path(f"/proc/{pid}/task").glob("*/children"):
-        with suppress(OSError):  # the thread has ended
-            children += map(int, path.read_text().split())
-    return [pid, *(member for child in children for member in list_family(child))]
+    with suppress(OSError):  # the process has ended
+        for path in Path(f"/proc/{pid}/task").iterdir():
+            with suppress(OSError):  # the thread has ended
+                children += map(int, (path / "children").read_text().split())
+    return children
+
+
+def list_family(pid: int) -> list[int]:
+    return [pid, *(member for child in list_children(pid) for member in list_family(child))]
 
 
 def measure(pids: list[int], database_port: int) -> Counter:
-    """Count the threads, descriptors and database connections of each process."""
+    """Count the threads, descriptors and database connections of processes and their children."""
     rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
     sessions = {f"socket:[{row[9]}]" for row in rows if int(row[2][-4:], 16) == database_port}
     counts = Counter()
-    for pid in pids:
-        counts[pid, "threads"] = len(list(Path(f"/proc/{pid}/task").iterdir()))
-        for descriptor in Path(f"/proc/{pid}/fd").iterdir():
-            counts[pid, "descriptors"] += 1
-            with suppress(OSError):
-                counts[pid, "connections"] += str(descriptor.readlink()) in sessions
+    for pid in {member for root in pids for member in list_family(root)}:
+        with suppress(OSError):  # a worker starts and ends its parser processes on demand
+            counts[pid, "threads"] = len(list(Path(f"/proc/{pid}/task").iterdir()))
+            for descriptor in Path(f"/proc/{pid}/fd").iterdir():
+                counts[pid, "descriptors"] += 1
+                with suppress(OSError):
+                    counts[pid, "connections"] += str(descriptor.readlink()) in sessions
+    assert all(counts[pid, "descriptors"] for pid in pids), "a restart would hide a leak"
     return counts
 
 
@@ -141,7 +148,7 @@ class Province:
         witness = stack.enter_context(start(home, "witness", "serve", "--port", str(witness_port)))
         wait_for(lambda: self._answers(f"http://127.0.0.1:{witness_port}"))
         wait_for(lambda: list(settings.path(settings.notary.tiles).glob("*/checkpoint")))
-        self.pids = [*list_family(serve), agent, witness]
+        self.pids = [serve, *list_children(serve), agent, witness]
 
     def _answers(self, url: str) -> bool:
         with suppress(httpx.TransportError), self._connect(httpx.Client, 60) as http:
@@ -194,7 +201,7 @@ class Province:
 
     def find_excess(self) -> dict:
         counts = measure(self.pids, self.database.port)
-        connections = sum(counts[pid, "connections"] for pid in self.pids)
+        connections = sum(count for (_, kind), count in counts.items() if kind == "connections")
         assert connections <= MAX_DATABASE_CONNECTIONS
         return {key: count for key, count in counts.items() if count > MAX_THREADS_OR_DESCRIPTORS}
 
