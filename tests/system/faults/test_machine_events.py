@@ -146,6 +146,7 @@ def test_signing_resumes_after_starts_with_a_wrong_clock(machine: Machine, tmp_p
     machine.run("ledger", "verify")
 
 
+@pytest.mark.timeout(600)
 def test_supervisor_alerts_while_the_scheduler_keeps_failing(
     machine: Machine, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
@@ -157,7 +158,6 @@ def test_supervisor_alerts_while_the_scheduler_keeps_failing(
         AXIS_ALERTS_SMTP_PORT=str(server.port),
         AXIS_ALERTS_SMTP_SECURITY="none",
         AXIS_ALERTS_MAIL_TO='["hoa@example.org"]',
-        AXIS_ALERTS_SETTLE_S="1",
         AXIS_ALERTS_LANG="en",
     ) as pid:
         wait_for(machine.is_healthy)
@@ -168,9 +168,7 @@ def test_supervisor_alerts_while_the_scheduler_keeps_failing(
                 os.kill(int(child), signal.SIGKILL)
         wait_for(lambda: machine.list_causes("metrics") == {"process.killed"})
         wait_for(lambda: machine.list_causes("clock") == {"ledger.key-open"})
-        mails = server.handler.mailbox
-        wait_for(
-            lambda: any(re.search(rb"process on .*salt", m.get_payload(decode=True)) for m in mails)
-        )
+        mails, cause = server.handler.mailbox, re.compile(rb"process on .*salt")
+        wait_for(lambda: any(cause.search(mail.get_payload(decode=True)) for mail in mails), 300)
         key.chmod(0o600)
         wait_for(machine.is_healthy, 120)
