@@ -114,14 +114,22 @@ def check_audit_file(p: Province) -> None:
 def _compare_documents(p: Province) -> None:
     """Check that the audit file lists exactly the letters that have passed through the axis."""
     traffic, listed = p.traffic, Counter()
+    lost_submissions = traffic.submitted.intersection(p.before_restore)
     for row in _read_table(p, "documents"):
-        if row["kind"] == "document":
-            letter = traffic.letters[int(re.search(r",(\d+)/VP", row["document_id"])[1])]
-            assert row["sender"] == letter.sender, row
-            assert row["recipient"] in letter.recipients, row
-            assert row["state"] == ("confirmed" if row["received_at"] else "redirected"), row
-            if row["received_at"]:
-                listed[letter.number, row["served"] or row["recipient"]] += 1
+        if row["kind"] != "document":
+            continue
+        letter = traffic.letters[int(re.search(r",(\d+)/VP", row["document_id"])[1])]
+        if not row["delivery_id"]:
+            # A download is refused until a move is complete, and so is the returned copy of an
+            # upload that the restore has lost. The sender's repair replaces that copy.
+            is_retried = row["state"] == "resubmitted" and letter.number in p.during_moves
+            assert is_retried or letter.number in lost_submissions, row
+            continue
+        assert row["sender"] == letter.sender, row
+        assert row["recipient"] in letter.recipients, row
+        assert row["state"] == ("confirmed" if row["received_at"] else "redirected"), row
+        if row["received_at"]:
+            listed[letter.number, row["served"] or row["recipient"]] += 1
     copies = traffic.count_copies()
     sent = {key for key in copies if key[0] in traffic.submitted}
     expected = Counter(sent.union(copies - traffic.direct_copies))
