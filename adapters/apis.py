@@ -28,6 +28,7 @@ from adapters.rest import app as rest
 from adapters.vxp import axis_backend as vxp
 from adapters.vxp.operations import VXP_OPERATION_NAMES
 from axis.resource_limits import raise_open_file_limit
+from axis.services.installation.resources import close_after_use
 from axis.settings import Settings
 from axis.workers.memory import defer_full_collections, keep_freed_buffers
 from axis.workers.process import run_until_signal
@@ -82,10 +83,7 @@ def run_gateway(
                 listening.set()
             await stop.wait()
 
-    try:
-        run_until_signal(serve)
-    finally:
-        installation.engine.dispose()
+    run_until_signal(serve)
 
 
 @asynccontextmanager
@@ -93,6 +91,8 @@ async def serve_all_apis(
     installation: GatewayServices, *, around: AsgiMiddleware | None = None
 ) -> AsyncIterator[str]:
     """Serve all APIs for the duration of a ``with`` block, and yield the server's URL.
+
+    Afterwards, the database connections are closed, including those that threads return later.
 
     Raises:
         AxisError: ``gateway.address``: something else listens there.
@@ -105,8 +105,9 @@ async def serve_all_apis(
         apps = {make: around(app) for make, app in apps.items()}
     guard = installation.commits.guard_api
     apis = {path: guard(path, apps[make]) for path, make in API_FACTORIES.items()}
-    async with (
-        installation.run_background_tasks(),
-        serve_asgi_apps(settings, apis, ending=installation.arrivals.close) as url,
-    ):
-        yield url
+    with close_after_use(installation.engine):
+        async with (
+            installation.run_background_tasks(),
+            serve_asgi_apps(settings, apis, ending=installation.arrivals.close) as url,
+        ):
+            yield url

@@ -57,6 +57,7 @@ from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError
 from axis.operations.embedded.lease import is_keeper_running, wait_for_keeper_exit
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.operations.embedded.server import PrivateServer
+from axis.services.installation.resources import use_database
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
 from tests.support.edxml_library import real_rebuild
@@ -348,10 +349,8 @@ def sqlite_engine(tmp_path: Path, sqlite_template: Path) -> Iterator[sa.Engine]:
 @pytest.fixture
 def postgresql_engine(request: pytest.FixtureRequest, databases: Lender) -> Iterator[sa.Engine]:
     """A PostgreSQL database with all tables and their initial rows."""
-    with databases.lend(request.node) as url:
-        engine = open_engine(_sqlalchemy_url(url))
+    with databases.lend(request.node) as url, use_database(_sqlalchemy_url(url)) as engine:
         yield engine
-        engine.dispose()
 
 
 @pytest.fixture(params=["sqlite", "postgresql"])

@@ -94,17 +94,14 @@ async def gateway_of(axis: Installation, **changes: Any) -> AsyncIterator[Gatewa
     )
     installation = open_gateway_services(settings)
     tokens = {system_id: issue_token(axis, system_id) for system_id in SYSTEMS}
-    try:
-        async with serve_all_apis(installation) as url:
-            assert await installation.broker.wait_until_ready(timeout_s=120)
-            gateway = Gateway(axis=axis, installation=installation, url=url, tokens=tokens)
-            try:
-                yield gateway
-            finally:
-                for client in gateway.clients:
-                    await client.aclose()
-    finally:
-        installation.engine.dispose()
+    async with serve_all_apis(installation) as url:
+        assert await installation.broker.wait_until_ready(timeout_s=120)
+        gateway = Gateway(axis=axis, installation=installation, url=url, tokens=tokens)
+        try:
+            yield gateway
+        finally:
+            for client in gateway.clients:
+                await client.aclose()
 
 
 EDXML = {"content-type": "application/vnd.edxml+xml"}

@@ -34,7 +34,7 @@ from axis.settings import AmqpSettings, DatabaseSettings, RelaySettings, Setting
 from axis.store.bodies import DiskBodyStore
 from axis.store.directory import load_directory
 from axis.store.directory_changes import update_directory
-from axis.store.engine import open_engine, transaction
+from axis.store.engine import close_after_use, open_engine, transaction
 from axis.store.migrate import upgrade_schema
 from axis.store.packages import find_package
 from axis.store.trust import insert_certificate, insert_certificate_binding
@@ -325,10 +325,8 @@ def lend_installation(
     def lend() -> Iterator[Installation]:
         with databases.lend_reused() as url, vhosts.lend_reused() as amqp_url:
             engine = open_engine(url.replace("postgresql://", "postgresql+psycopg://", 1))
-            try:
+            with close_after_use(engine):
                 yield build(tmp_path_factory.mktemp("axis"), engine, amqp_url, now=_now())
-            finally:
-                engine.dispose()
 
     return lend
 

@@ -114,7 +114,6 @@ def gateway(axis: Installation, port: int, *, relay: bool = True) -> Iterator[st
         finally:
             relay_stop.set()
             await working
-            installation.engine.dispose()
 
     def run() -> None:
         try:

@@ -10,6 +10,7 @@ from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.settings import Settings
 from axis.store.engine import (
+    close_after_use,
     get_head_revision,
     open_engine,
     open_read_connection,
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "check_database",
+    "close_after_use",
     "open_body_store",
     "open_checked_database",
     "open_database",
@@ -57,11 +59,8 @@ def open_database(url: str) -> sa.Engine:
 @contextmanager
 def use_database(url: str) -> Iterator[sa.Engine]:
     """Yield a database engine, and close its connections afterwards."""
-    engine = open_engine(url)
-    try:
+    with close_after_use(engine := open_engine(url)):
         yield engine
-    finally:
-        engine.dispose()
 
 
 def open_checked_database(settings: Settings, *, pool_size: int = 5) -> sa.Engine:

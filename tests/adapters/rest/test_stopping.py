@@ -29,3 +29,14 @@ async def test_stopping_waits_for_a_query_in_the_background(
         assert await asyncio.to_thread(began.wait, 120)
         stopping.set()
     assert ended.is_set()
+
+
+async def test_connections_that_threads_return_after_the_stop_are_closed(
+    axis_on_postgresql: Installation,
+):
+    async with gateway_of(axis_on_postgresql) as gateway:
+        under_way = gateway.installation.engine.connect()  # like a wait for the notary's signal
+    for connection in (under_way, gateway.installation.engine.connect()):
+        driver = connection.connection.driver_connection
+        connection.close()
+        assert driver.closed
