@@ -18,12 +18,11 @@ from axis.delivery.change_requests import (
     request_change,
     route_requests,
 )
-from axis.delivery.change_targets import ChangeTargets, find_change_targets, list_added_deliveries
+from axis.delivery.change_targets import ChangeTargets, find_change_targets
 from axis.delivery.decisions import record_decision, record_decisions
 from axis.delivery.document import (
     DecisionKind,
     Document,
-    RecipientAddress,
     SenderDecision,
     build_stub,
     get_due_date,
@@ -47,12 +46,12 @@ from axis.delivery.references import (
     DocumentMatch,
     DocumentReference,
     find_documents,
-    list_changeable_deliveries,
     list_request_targets,
     select_deliveries,
 )
 from axis.delivery.status_rules import REFUSED_STATUS, STOPPING_CHANGE_KINDS, ChangeKind
 from axis.delivery.submission import PackageSubmission
+from axis.delivery.update_recalls import complete_later_recalls, is_given_after, plan_update_recall
 from axis.delivery.values import Delivery, Package
 from axis.delivery.versions import list_current_packages, list_standing_packages
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType
@@ -142,39 +141,11 @@ def _plan_recall(
                 documents, submission, match.packages, addresses
             )
         return
-    added = list_added_deliveries(documents, match, submission.received_at)
-    selected = {delivery.id for delivery in match.deliveries}
-    others = [
-        delivery
-        for delivery in documents.list_deliveries(match.named)
-        if delivery.id not in selected and documents.get_address(delivery).is_wanted
-    ]
-    # Offices that were given the document later have the update although it did not address them.
-    since = match.named[0].received_at
-    copies = [d for d in list_changeable_deliveries(documents, match) if d.id not in selected]
-    codes = {d.address for d in copies if _is_given_after(documents.get_address(d), since)}
-    is_complete = all(d.address in codes or documents.get_address(d).added_by for d in others)
-    if is_complete and selected and codes:
-        plan.ask(documents, ChangeKind.RECALL, [d for d in copies if d.address in codes])
     addressed = submission.resolve(submission.admission.envelope.addresses)
-    removed = added if is_complete and selected else select_deliveries(documents, added, addressed)
-    updates = {package.id for package in match.packages}
-    sent = documents.list_deliveries(documents.list_packages(match.document))
-    plan.restored += [
-        delivery
-        for delivery in select_deliveries(documents, sent, addressed)
-        if (address := documents.get_address(delivery)).removed_by in updates
-        if address.added_by not in updates
-        and address.recalled_by is None
-        and delivery.address in addressed
-    ]
-    plan.removed += removed
-    plan.ask(documents, ChangeKind.RECALL, removed)
-
-
-def _is_given_after(address: RecipientAddress, at: datetime) -> bool:
-    """Return whether the sender's last decision gave an address the document after a time."""
-    return address.is_wanted and bool(address.decisions) and address.decisions[-1].at > at
+    effects = plan_update_recall(documents, match, addressed, submission.received_at)
+    plan.restored += effects.restored
+    plan.removed += effects.removed
+    plan.ask(documents, ChangeKind.RECALL, [*effects.copies, *effects.removed])
 
 
 def _plan_update(
@@ -403,6 +374,7 @@ def apply_change(
         note_unknown_versions(documents, owner, plan.doubtful, now)
     if not is_recall(package):
         _apply_overtaking_recalls(documents, owner, package, submission.admission.routes, now)
+    complete_later_recalls(documents, targets, package, now)
     if not submission.admission.from_peer:
         for match in plan.targets.known if is_recall(package) else ():
             if not match.is_whole:  # an earlier update is in force again
@@ -462,21 +434,25 @@ def _apply_overtaking_recalls(
 def _deliver_to_later_recipients(
     documents: DocumentSet, document: Document, now: datetime, *, since: datetime | None = None
 ) -> None:
-    """Complete the updates in force at the offices that were given the document after them."""
+    """Complete the packages in force at the offices that were given the document after them.
+
+    ``since`` is the arrival of a late update. Without it, a recall may have left only the original.
+    """
     addresses = [
         address
         for recipient in document.recipients.values()
         for address in recipient.addresses
-        if _is_given_after(address, since or documents.list_packages(document)[0].received_at)
+        if is_given_after(address, since or documents.list_packages(document)[0].received_at)
     ]
     if not addresses:
         return
     sent = {d.address: d for d in documents.list_deliveries(documents.list_packages(document))}
-    for update in filter(is_update, list_current_packages(documents, document, before=now)):
+    current = list_current_packages(documents, document, before=now)
+    for package in filter(is_update, current) if since else current:
         for address in addresses:
-            last = sent.get(address.code) if _is_given_after(address, update.received_at) else None
-            if last and lacks_update(documents, document, update, last.office_id, address.code):
-                ensure_delivery(documents, update, build_pending_route(last), now)
+            last = sent.get(address.code) if is_given_after(address, package.received_at) else None
+            if last and lacks_update(documents, document, package, last.office_id, address.code):
+                ensure_delivery(documents, package, build_pending_route(last), now)
 
 
 def link_change(documents: DocumentSet, own: Document, targets: Sequence[Document]) -> Document:

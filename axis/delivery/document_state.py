@@ -277,9 +277,12 @@ class DocumentReader:
         recalled, cancelled, awaited = set[UUID](), set[UUID](), set[UUID]()
         kept = {self.versions[0].id}
         for office_id, deliveries in self.deliveries.items():
-            first = next(iter(deliveries.values()))
-            whole = {request.package_id for request in documents.list_withdrawals(first)}
-            for delivery in deliveries.values():
+            own = list(deliveries.values())
+            # A merged office can lose the document under one address, and keep it under another.
+            files = {d.address: d for d in reversed(own) if not is_update(self._get_package(d))}
+            for delivery in own:
+                first = files.get(delivery.address, own[0])
+                whole = {request.package_id for request in documents.list_withdrawals(first)}
                 if self._is_recalled_alone(delivery, whole):
                     recalled.add(delivery.package_id)
                 elif _is_cancelled(delivery):

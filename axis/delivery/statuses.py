@@ -55,6 +55,7 @@ from axis.delivery.status_rules import (
     list_receiver_statuses,
 )
 from axis.delivery.submission import PackageSubmission
+from axis.delivery.update_recalls import complete_later_recalls
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
@@ -184,6 +185,8 @@ def apply_status(
         request_change(
             documents, target.id, kind=kind, by_package=package.id, now=now, office_id=office_id
         )
+    if match.recalled and (document := documents.get_owner(delivery.package_id)):
+        complete_later_recalls(documents, [document], package, now)
 
 
 def _is_over_link(submission: PackageSubmission, delivery: Delivery) -> bool:

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 
 from axis.delivery.admission.admit import EDXML_TYPES
 from axis.delivery.delays import list_sender_packages
+from axis.delivery.document import is_recall
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import process_events
 from axis.delivery.status_rules import (
@@ -113,6 +114,8 @@ def _load_reported_documents(
     ids = {stub.id for stub in stubs}.union(*named.values())
     scope = LoadScope(depth=depth, offices=frozenset(offices), addresses=frozenset(addresses))
     documents = load_documents(connection, sealer, ids, scope)
+    if addresses and _is_overtaken_by_recall(batch, documents):
+        documents = load_documents(connection, sealer, ids)  # its effect depends on all offices
     documents.references = named
     load_former_fetches(connection, documents)
     # After status 13, or an answer to a cancelled recall, the planner may deliver a package again.
@@ -126,6 +129,11 @@ def _load_reported_documents(
     ):
         load_event_history(connection, documents)
     return documents
+
+
+def _is_overtaken_by_recall(batch: Sequence[ValidatedPackage], documents: DocumentSet) -> bool:
+    first = min(validated.notice.received_at for validated in batch)
+    return any(is_recall(p) and p.received_at >= first for p in documents.packages.values())
 
 
 def _get_status(validated: ValidatedPackage) -> StatusEnvelope:

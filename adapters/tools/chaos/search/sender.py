@@ -13,7 +13,6 @@ from adapters.tools.chaos.search.papers import (
     LETTER,
     PAPERS,
     UPDATES,
-    WITHDRAWALS,
     inspect_paper,
 )
 from adapters.tools.chaos.search.scene import ImpossibleEventError, Scene
@@ -27,7 +26,6 @@ class SenderEvents(Scene):
         diary, paper = self.diary, PAPERS[name]
         if name in diary.sent or not (addressees := self._choose_addressees(name)):
             return False
-        is_overtaking = self._delayed is not None and self._delayed[0] in WITHDRAWALS
         diary.sent[name], self.is_urgent = addressees, self.is_urgent or is_urgent
         if is_delayed:
             self._delayed = name, self.now
@@ -40,7 +38,6 @@ class SenderEvents(Scene):
             later = list(diary.sent)[list(diary.sent).index(paper.about) :]
             diary.recalled = UPDATES.intersection(later)
             self._read_wishes("".join(PAPERS[other].gives for other in diary.recalled))
-            diary.recalled = None if is_overtaking else diary.recalled
         return True
 
     def send_after_recall(self) -> bool:

@@ -292,6 +292,8 @@ def test_a_former_system_sees_only_what_it_has_fetched_until_the_scheduler_runs(
         "revise, A refuses, A takes, resend letter, recall A",
         "letter after recall, B takes, merge A into B, recall all",
         "letter after recall, park, A takes, merge A into C",
+        "revise, merge A into B, recall A, add A, recall revision",
+        "merge A into B, recall A, revise, recall revision, add A",
     ],
 )
 def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):

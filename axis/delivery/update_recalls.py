@@ -1,0 +1,187 @@
+"""Decide what the recall of an update withdraws, in whichever order the packages are validated."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from datetime import datetime
+from typing import NamedTuple
+from uuid import UUID
+
+from axis.delivery.causes import VXP_LINK_DOOR
+from axis.delivery.change_requests import get_withdrawal_kind, request_change
+from axis.delivery.change_targets import list_added_deliveries
+from axis.delivery.decisions import list_decisions, record_decision
+from axis.delivery.document import (
+    WITHDRAWING_DECISIONS,
+    DecisionKind,
+    Document,
+    RecipientAddress,
+    is_recall,
+    is_update,
+)
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reconcile
+from axis.delivery.references import (
+    AddressedOffices,
+    DocumentMatch,
+    list_changeable_deliveries,
+    list_request_targets,
+    select_deliveries,
+    select_recipients,
+)
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome
+from axis.delivery.transitions import TIMESTAMP_STEP
+from axis.delivery.values import Delivery, Package
+
+
+class UpdateRecallEffects(NamedTuple):
+    """What the recall of an update does besides withdrawing updates from its addressees."""
+
+    copies: Sequence[Delivery] = ()  #: of the updates, at offices that were given them later
+    removed: Sequence[Delivery] = ()  #: the updates added their addresses
+    restored: Sequence[Delivery] = ()  #: the updates removed their addresses
+
+
+def plan_update_recall(
+    documents: DocumentSet, match: DocumentMatch, addressed: AddressedOffices, at: datetime
+) -> UpdateRecallEffects:
+    """Return the further effects of a recall that arrived at ``at`` and selects ``match``."""
+    selected = {delivery.id for delivery in match.deliveries}
+    others = [
+        delivery
+        for delivery in documents.list_deliveries(match.named)
+        if delivery.id not in selected and _was_wanted(documents, delivery, at)
+    ]
+    # Offices that were given the document later have the update although it did not address them.
+    since = match.named[0].received_at
+    copies = [d for d in list_changeable_deliveries(documents, match) if d.id not in selected]
+    codes = {d.address for d in copies if is_given_after(documents.get_address(d), since)}
+    is_complete = bool(selected) and all(
+        d.address in codes or documents.get_address(d).added_by for d in others
+    )
+    updates = {package.id for package in match.packages}
+    added = [
+        delivery
+        for delivery in list_added_deliveries(documents, match, at)
+        if not _is_wanted_without(documents.get_address(delivery), updates, since)
+    ]
+    sent = documents.list_deliveries(documents.list_packages(match.document))
+    return UpdateRecallEffects(
+        copies=[d for d in copies if is_complete and d.address in codes],
+        removed=added if is_complete else select_deliveries(documents, added, addressed),
+        restored=[
+            delivery
+            for delivery in select_deliveries(documents, sent, addressed)
+            if (address := documents.get_address(delivery)).removed_by in updates
+            if address.added_by not in updates
+            and address.recalled_by is None
+            and delivery.address in addressed
+        ],
+    )
+
+
+def is_given_after(address: RecipientAddress, at: datetime) -> bool:
+    """Return whether the sender's last decision gave an address the document after a time."""
+    return address.is_wanted and bool(address.decisions) and address.decisions[-1].at > at
+
+
+def _is_wanted_without(
+    address: RecipientAddress, updates: Collection[UUID], since: datetime
+) -> bool:
+    """Return whether some updates have only removed a recipient and added it again."""
+    others = (decision for decision in address.decisions if decision.package_id not in updates)
+    return address.was_recipient(since - TIMESTAMP_STEP) and address.replay(others).is_wanted
+
+
+def _was_wanted(documents: DocumentSet, delivery: Delivery, at: datetime) -> bool:
+    address = documents.get_address(delivery)
+    return address.replay(d for d in list_decisions(documents, address) if d.at <= at).is_wanted
+
+
+def _list_later_recalls(documents: DocumentSet, at: datetime) -> list[Package]:
+    """Return the recalls and statuses 13 that arrived since a time and have withdrawn an update."""
+    keys = {
+        request.package_id
+        for request in documents.iter_requests()
+        if request.kind in {ChangeKind.RECALL, ChangeKind.TAKE_BACK}
+        and is_update(documents.packages[request.target_package_id])
+    }
+    later = (documents.packages[key] for key in keys if documents.packages[key].received_at >= at)
+    return sorted(later, key=lambda package: (package.received_at, package.id))
+
+
+def complete_later_recalls(
+    documents: DocumentSet, changed: Sequence[Document], change: Package, now: datetime
+) -> None:
+    """Apply again the recalls of updates that arrived after a change, but were validated first.
+
+    The national axis has other recipients, so its delays are recorded as doubts instead.
+    """
+    for recall in _list_later_recalls(documents, change.received_at):
+        if recall.id != change.id and VXP_LINK_DOOR not in {recall.door, change.door}:
+            reconcile(documents, now)  # the change may have moved an address to another office
+            for document in changed:
+                _complete_recall(documents, document, recall, now)
+
+
+def _complete_recall(
+    documents: DocumentSet, document: Document, recall: Package, now: datetime
+) -> None:
+    asked = {r.delivery_id for r in documents.iter_requests() if r.package_id == recall.id}
+    notices = documents.list_deliveries([recall])
+    addressed = {notice.address: (notice.office_id,) for notice in notices}
+    recalled = _find_recalled_updates(documents, document, recall, asked)
+    for match in select_recipients(documents, recalled, addressed):
+        effects = UpdateRecallEffects()
+        if is_recall(recall):  # status 13 only asks its addressees
+            effects = plan_update_recall(documents, match, addressed, recall.received_at)
+        for delivery in effects.removed:
+            record_decision(documents, delivery, DecisionKind.REMOVE, recall)
+        for delivery in effects.restored:
+            if not _may_be_unaddressed(documents, delivery, match.named[0].received_at):
+                record_decision(documents, delivery, DecisionKind.SEND, recall)
+        withdrawn = (*match.deliveries, *effects.copies, *effects.removed)
+        missing = [delivery for delivery in withdrawn if delivery.id not in asked]
+        targets = list_request_targets(documents, missing, is_stopping=True)
+        _withdraw(documents, [target for target in targets if target.id not in asked], recall, now)
+
+
+def _find_recalled_updates(
+    documents: DocumentSet, document: Document, recall: Package, asked: Collection[UUID]
+) -> list[DocumentMatch]:
+    """Return the updates that a recall withdraws. Its requests show which of them it has named."""
+    packages = [p for p in documents.list_packages(document) if p.received_at <= recall.received_at]
+    targets = [
+        delivery.package_id
+        for delivery in documents.list_deliveries(packages)
+        if delivery.id in asked
+        and not any(
+            decision.package_id == recall.id and decision.kind in WITHDRAWING_DECISIONS
+            for decision in list_decisions(documents, documents.get_address(delivery))
+        )
+    ]
+    if not (targets and all(is_update(documents.packages[key]) for key in targets)):
+        return []  # it recalls the whole document, or another one
+    first = next(index for index, package in enumerate(packages) if package.id in targets)
+    updates = list(filter(is_update, packages[first:]))
+    return [DocumentMatch(document=document, named=updates[:1], packages=updates, is_whole=False)]
+
+
+def _may_be_unaddressed(documents: DocumentSet, delivery: Delivery, since: datetime) -> bool:
+    """Return whether an office may have got a recall only because it was given the update later."""
+    decisions = list_decisions(documents, documents.get_address(delivery))
+    return any(d.at > since and d.kind not in WITHDRAWING_DECISIONS for d in decisions)
+
+
+def _withdraw(
+    documents: DocumentSet, targets: Sequence[Delivery], recall: Package, now: datetime
+) -> None:
+    """Stop deliveries, or else ask their offices and make sure that these get the recall."""
+    kind = get_withdrawal_kind(recall)
+    told = {notice.office_id for notice in documents.list_deliveries([recall])}
+    for target in targets:
+        request = request_change(documents, target.id, kind=kind, by_package=recall.id, now=now)
+        is_asked = request.outcome in {ChangeOutcome.PENDING, ChangeOutcome.UNKNOWN}
+        if is_asked and target.office_id not in told:
+            told.add(target.office_id)
+            ensure_delivery(documents, recall, build_route_to_holder(target), now)
