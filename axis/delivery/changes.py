@@ -429,6 +429,13 @@ def _apply_overtaking_recalls(
                 request_change(
                     documents, delivery.id, kind=ChangeKind.RECALL, by_package=key, now=now
                 )
+        # An office that the update adds may get only the document, and no delivery of the update.
+        for delivery in documents.list_deliveries(documents.list_packages(document)):
+            key = recalls.get(delivery.address)
+            is_added = documents.get_address(delivery).added_by == change.id
+            if key and is_added and documents.packages[key].received_at >= change.received_at:
+                documents.link(document, key, is_part=False)
+                record_decision(documents, delivery, DecisionKind.REMOVE, documents.packages[key])
 
 
 def _deliver_to_later_recipients(

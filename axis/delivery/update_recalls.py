@@ -55,7 +55,11 @@ def plan_update_recall(
     # Offices that were given the document later have the update although it did not address them.
     since = match.named[0].received_at
     copies = [d for d in list_changeable_deliveries(documents, match) if d.id not in selected]
-    codes = {d.address for d in copies if is_given_after(documents.get_address(d), since)}
+    codes = {
+        d.address
+        for d in copies
+        if is_given_after(documents.get_address(d), since) and _was_given_later(documents, d, since)
+    }
     is_complete = bool(selected) and all(
         d.address in codes or documents.get_address(d).added_by for d in others
     )
@@ -75,7 +79,7 @@ def plan_update_recall(
             if (address := documents.get_address(delivery)).removed_by in updates
             if address.added_by not in updates
             and address.recalled_by is None
-            and delivery.address in addressed
+            and (delivery.address in addressed or address.group in addressed)
         ],
     )
 
@@ -83,6 +87,16 @@ def plan_update_recall(
 def is_given_after(address: RecipientAddress, at: datetime) -> bool:
     """Return whether the sender's last decision gave an address the document after a time."""
     return address.is_wanted and bool(address.decisions) and address.decisions[-1].at > at
+
+
+def _was_given_later(documents: DocumentSet, delivery: Delivery, since: datetime) -> bool:
+    """Return whether an address was given the document after a time, and not just listed again."""
+    for decision in list_decisions(documents, documents.get_address(delivery)):
+        package = documents.packages.get(decision.package_id)
+        is_relisted = decision.kind is DecisionKind.SEND and package and is_update(package)
+        if decision.at > since and decision.kind not in WITHDRAWING_DECISIONS and not is_relisted:
+            return True
+    return False
 
 
 def _is_wanted_without(
@@ -121,26 +135,36 @@ def complete_later_recalls(
         if recall.id != change.id and VXP_LINK_DOOR not in {recall.door, change.door}:
             reconcile(documents, now)  # the change may have moved an address to another office
             for document in changed:
-                _complete_recall(documents, document, recall, now)
+                _complete_recall(documents, document, recall, change, now)
 
 
 def _complete_recall(
-    documents: DocumentSet, document: Document, recall: Package, now: datetime
+    documents: DocumentSet, document: Document, recall: Package, change: Package, now: datetime
 ) -> None:
-    asked = {r.delivery_id for r in documents.iter_requests() if r.package_id == recall.id}
+    requests = [request for request in documents.iter_requests() if request.package_id == recall.id]
+    asked = {request.delivery_id for request in requests}
+    is_last_decision = not any(request.cancelled_at for request in requests) and not any(
+        decision.at > recall.received_at
+        for recipient in document.recipients.values()
+        for address in recipient.addresses
+        for decision in address.decisions
+    )
     notices = documents.list_deliveries([recall])
     addressed = {notice.address: (notice.office_id,) for notice in notices}
     recalled = _find_recalled_updates(documents, document, recall, asked)
     for match in select_recipients(documents, recalled, addressed):
-        effects = UpdateRecallEffects()
-        if is_recall(recall):  # status 13 only asks its addressees
+        selected, effects = match.deliveries, UpdateRecallEffects()
+        if not is_last_decision:  # the other deliveries follow the sender's later decisions
+            selected = [delivery for delivery in selected if delivery.package_id == change.id]
+        elif is_recall(recall):  # status 13 only asks its addressees
             effects = plan_update_recall(documents, match, addressed, recall.received_at)
         for delivery in effects.removed:
             record_decision(documents, delivery, DecisionKind.REMOVE, recall)
         for delivery in effects.restored:
-            if not _may_be_unaddressed(documents, delivery, match.named[0].received_at):
+            # An office that was given the update later may have the recall without its address.
+            if not _was_given_later(documents, delivery, match.named[0].received_at):
                 record_decision(documents, delivery, DecisionKind.SEND, recall)
-        withdrawn = (*match.deliveries, *effects.copies, *effects.removed)
+        withdrawn = (*selected, *effects.copies, *effects.removed)
         missing = [delivery for delivery in withdrawn if delivery.id not in asked]
         targets = list_request_targets(documents, missing, is_stopping=True)
         _withdraw(documents, [target for target in targets if target.id not in asked], recall, now)
@@ -165,12 +189,6 @@ def _find_recalled_updates(
     first = next(index for index, package in enumerate(packages) if package.id in targets)
     updates = list(filter(is_update, packages[first:]))
     return [DocumentMatch(document=document, named=updates[:1], packages=updates, is_whole=False)]
-
-
-def _may_be_unaddressed(documents: DocumentSet, delivery: Delivery, since: datetime) -> bool:
-    """Return whether an office may have got a recall only because it was given the update later."""
-    decisions = list_decisions(documents, documents.get_address(delivery))
-    return any(d.at > since and d.kind not in WITHDRAWING_DECISIONS for d in decisions)
 
 
 def _withdraw(

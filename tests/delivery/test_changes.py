@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 
@@ -291,6 +292,46 @@ def test_the_recall_of_an_update_removes_the_offices_that_it_added(exchange, to,
         a.code for (a,) in exchange.addresses(original).values() if a.removed_by == change.id
     ]
     assert removed == list(stopped)
+
+
+def test_a_recall_to_a_group_restores_the_member_that_the_update_removed(exchange) -> None:
+    original = exchange.send(document("all"))
+    exchange.send(update("B", remove="A"))
+    exchange.send(recall("all", of="doc-92"))
+    assert exchange.states(original) == {"A": "held", "B": "routed"}  # until the scheduler routes it
+    assert exchange.addresses(original)["a"][0].is_wanted
+
+
+def test_a_recall_that_overtakes_an_update_undoes_its_addition(exchange) -> None:
+    original = exchange.send(document("A B"))
+    change = exchange.send(recall("C", of="doc-92"))
+    exchange.send(update("A B", add="C"), received_at=change.received_at - timedelta(minutes=1))
+    assert exchange.states(original) == {"A": "routed", "B": "routed", "C": "recalled"}
+
+
+def test_listing_a_recipient_as_added_does_not_extend_a_recall_to_it(exchange) -> None:
+    exchange.send(document("A B"))
+    first = exchange.send(update("A B"))
+    exchange.send(update("A B", add="A B", number=94))
+    exchange.send(recall("A", of="doc-92"))
+    assert exchange.states(first) == {"A": "recalled", "B": "routed"}
+
+
+@pytest.mark.parametrize(("to", "state"), [("A", "recalled"), ("A B", "routed")])
+def test_a_late_update_does_not_undo_what_the_sender_decided_after_a_recall(
+    exchange, to, state
+) -> None:
+    exchange.send(document("A B"))
+    first = exchange.send(update("A B"))
+    change = exchange.send(recall(to, of="doc-92"))
+    if state == "routed":
+        exchange.resend(first)
+    exchange.send(update("A B", add="A B C", number=95))
+    before = exchange.states(first)
+    arrival = change.received_at - timedelta(minutes=1)
+    late = exchange.send(update("A B", number=94), received_at=arrival)
+    assert exchange.states(first) == before == {"A": state, "B": "routed", "C": "routed"}
+    assert exchange.states(late)["A"] == "recalled"
 
 
 def test_a_peers_removal_of_an_unfetched_document_is_recorded_and_stopped(exchange) -> None:
