@@ -51,7 +51,12 @@ from axis.delivery.references import (
 )
 from axis.delivery.status_rules import REFUSED_STATUS, STOPPING_CHANGE_KINDS, ChangeKind
 from axis.delivery.submission import PackageSubmission
-from axis.delivery.update_recalls import complete_later_recalls, is_given_after, plan_update_recall
+from axis.delivery.update_recalls import (
+    complete_later_additions,
+    complete_later_recalls,
+    is_given_after,
+    plan_update_recall,
+)
 from axis.delivery.values import Delivery, Package
 from axis.delivery.versions import list_current_packages, list_standing_packages
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType
@@ -379,6 +384,7 @@ def apply_change(
         for match in plan.targets.known if is_recall(package) else ():
             if not match.is_whole:  # an earlier update is in force again
                 _deliver_to_later_recipients(documents, match.document, now)
+                complete_later_additions(documents, match.document, package, now)
         if is_update(package):
             _deliver_to_later_recipients(documents, owner, now, since=package.received_at)
 
@@ -441,10 +447,7 @@ def _apply_overtaking_recalls(
 def _deliver_to_later_recipients(
     documents: DocumentSet, document: Document, now: datetime, *, since: datetime | None = None
 ) -> None:
-    """Complete the packages in force at the offices that were given the document after them.
-
-    ``since`` is the arrival of a late update. Without it, a recall may have left only the original.
-    """
+    """Complete the updates in force at the offices that were given the document after them."""
     addresses = [
         address
         for recipient in document.recipients.values()
@@ -454,12 +457,11 @@ def _deliver_to_later_recipients(
     if not addresses:
         return
     sent = {d.address: d for d in documents.list_deliveries(documents.list_packages(document))}
-    current = list_current_packages(documents, document, before=now)
-    for package in filter(is_update, current) if since else current:
+    for update in filter(is_update, list_current_packages(documents, document, before=now)):
         for address in addresses:
-            last = sent.get(address.code) if is_given_after(address, package.received_at) else None
-            if last and lacks_update(documents, document, package, last.office_id, address.code):
-                ensure_delivery(documents, package, build_pending_route(last), now)
+            last = sent.get(address.code) if is_given_after(address, update.received_at) else None
+            if last and lacks_update(documents, document, update, last.office_id, address.code):
+                ensure_delivery(documents, update, build_pending_route(last), now)
 
 
 def link_change(documents: DocumentSet, own: Document, targets: Sequence[Document]) -> Document:

@@ -20,7 +20,12 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reconcile
+from axis.delivery.reconciliation import (
+    build_pending_route,
+    build_route_to_holder,
+    ensure_delivery,
+    reconcile,
+)
 from axis.delivery.references import (
     AddressedOffices,
     DocumentMatch,
@@ -32,6 +37,7 @@ from axis.delivery.references import (
 from axis.delivery.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery, Package
+from axis.delivery.versions import list_current_packages
 
 
 class UpdateRecallEffects(NamedTuple):
@@ -110,6 +116,22 @@ def _is_wanted_without(
 def _was_wanted(documents: DocumentSet, delivery: Delivery, at: datetime) -> bool:
     address = documents.get_address(delivery)
     return address.replay(d for d in list_decisions(documents, address) if d.at <= at).is_wanted
+
+
+def complete_later_additions(
+    documents: DocumentSet, document: Document, recall: Package, now: datetime
+) -> None:
+    """Give the original to the offices whose addition overtook the recall of their only text."""
+    packages = documents.list_packages(document)
+    later = {p.id for p in packages if is_update(p) and p.received_at > recall.received_at}
+    if not later:
+        return
+    current = list_current_packages(documents, document, before=now)
+    for last in {d.address: d for d in documents.list_deliveries(packages)}.values():
+        address = documents.get_address(last)
+        for file in current if address.is_wanted and address.added_by in later else ():
+            if not is_update(file) and documents.find_delivery_to(file.id, last.address) is None:
+                ensure_delivery(documents, file, build_pending_route(last), now)
 
 
 def _list_later_recalls(documents: DocumentSet, at: datetime) -> list[Package]:

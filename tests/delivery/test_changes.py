@@ -298,7 +298,7 @@ def test_a_recall_to_a_group_restores_the_member_that_the_update_removed(exchang
     original = exchange.send(document("all"))
     exchange.send(update("B", remove="A"))
     exchange.send(recall("all", of="doc-92"))
-    assert exchange.states(original) == {"A": "held", "B": "routed"}  # until the scheduler routes it
+    assert exchange.states(original) == {"A": "held", "B": "routed"}  # the scheduler routes it
     assert exchange.addresses(original)["a"][0].is_wanted
 
 
@@ -307,6 +307,14 @@ def test_a_recall_that_overtakes_an_update_undoes_its_addition(exchange) -> None
     change = exchange.send(recall("C", of="doc-92"))
     exchange.send(update("A B", add="C"), received_at=change.received_at - timedelta(minutes=1))
     assert exchange.states(original) == {"A": "routed", "B": "routed", "C": "recalled"}
+
+
+def test_the_recall_of_an_update_gives_nobody_a_file_that_left_them_out(exchange) -> None:
+    exchange.deliver(document("A B"))
+    regenerated = exchange.send(document("A"))
+    exchange.send(update("A B", add="A B"))
+    exchange.send(recall("A", of="doc-92"))
+    assert exchange.states(regenerated).keys() == {"A"}
 
 
 def test_listing_a_recipient_as_added_does_not_extend_a_recall_to_it(exchange) -> None:
