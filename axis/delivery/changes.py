@@ -23,6 +23,7 @@ from axis.delivery.decisions import record_decision, record_decisions
 from axis.delivery.document import (
     DecisionKind,
     Document,
+    RecipientAddress,
     SenderDecision,
     build_stub,
     get_due_date,
@@ -54,7 +55,6 @@ from axis.delivery.submission import PackageSubmission
 from axis.delivery.update_recalls import (
     complete_later_additions,
     complete_later_recalls,
-    is_given_after,
     plan_update_recall,
 )
 from axis.delivery.values import Delivery, Package
@@ -151,6 +151,11 @@ def _plan_recall(
     plan.restored += effects.restored
     plan.removed += effects.removed
     plan.ask(documents, ChangeKind.RECALL, [*effects.copies, *effects.removed])
+
+
+def _is_given_after(address: RecipientAddress, at: datetime) -> bool:
+    """Return whether the sender's last decision gave an address the document after a time."""
+    return address.is_wanted and bool(address.decisions) and address.decisions[-1].at > at
 
 
 def _plan_update(
@@ -452,14 +457,14 @@ def _deliver_to_later_recipients(
         address
         for recipient in document.recipients.values()
         for address in recipient.addresses
-        if is_given_after(address, since or documents.list_packages(document)[0].received_at)
+        if _is_given_after(address, since or documents.list_packages(document)[0].received_at)
     ]
     if not addresses:
         return
     sent = {d.address: d for d in documents.list_deliveries(documents.list_packages(document))}
     for update in filter(is_update, list_current_packages(documents, document, before=now)):
         for address in addresses:
-            last = sent.get(address.code) if is_given_after(address, update.received_at) else None
+            last = sent.get(address.code) if _is_given_after(address, update.received_at) else None
             if last and lacks_update(documents, document, update, last.office_id, address.code):
                 ensure_delivery(documents, update, build_pending_route(last), now)
 

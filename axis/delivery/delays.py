@@ -17,7 +17,7 @@ from axis.delivery.document import DecisionKind, Document, is_change, is_recall,
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.doubts import LATE_PACKAGE_DOUBT, UNKNOWN_HISTORY_DOUBT
 from axis.delivery.link_outcomes import record_link_note
-from axis.delivery.reconciliation import build_pending_route, ensure_delivery
+from axis.delivery.reconciliation import complete_additions
 from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Package
@@ -77,27 +77,15 @@ def follow_later_decisions(documents: DocumentSet, package: Package, now: dateti
         local = [p for p in list_sender_packages(documents, document) if p.door != VXP_LINK_DOOR]
         later = [other for other in local if other.received_at > package.received_at]
         for update in filter(is_update, later):
-            _complete_additions(documents, document, update, now)
+            before = update.received_at - TIMESTAMP_STEP
+            current = list_current_packages(documents, document, before=before)
+            complete_additions(documents, document, [update.id], current, now)
         doubtful = later if len(later) > 1 or is_change(package) else []
         # The time of a repair does not show when its sender first sent the package.
         repairs = (other for other in local if documents.may_have_lost_fetch(other.id))
         for delivery in documents.list_deliveries(dict.fromkeys((*doubtful, *repairs))):
             if delivery.doubt in {None, UNKNOWN_HISTORY_DOUBT}:
                 record_link_note(documents, delivery, LATE_PACKAGE_DOUBT, now)
-
-
-def _complete_additions(
-    documents: DocumentSet, document: Document, update: Package, now: datetime
-) -> None:
-    """Give the offices that an update has added the document as it then stood."""
-    before = update.received_at - TIMESTAMP_STEP
-    current = list_current_packages(documents, document, before=before)
-    sent = {d.address: d for d in documents.list_deliveries(documents.list_packages(document))}
-    for code, last in sent.items():
-        address = documents.get_address(last)
-        for package in current if address.is_wanted and address.added_by == update.id else ():
-            if documents.find_delivery_to(package.id, code) is None:
-                ensure_delivery(documents, package, build_pending_route(last), now)
 
 
 def apply_later_recalls(

@@ -16,7 +16,7 @@ from msgspec import structs
 
 from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute
 from axis.delivery.causes import LINK_CAUSES, SUPERSEDED_CAUSE, LinkCause
-from axis.delivery.document import is_change, is_update
+from axis.delivery.document import Document, is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import get_priority_lane
@@ -86,6 +86,22 @@ def ensure_delivery(
         documents.cancel_withdrawals(delivery, now)
         return reopen_delivery(documents, delivery, route, now)
     return delivery
+
+
+def complete_additions(
+    documents: DocumentSet,
+    document: Document,
+    updates: Collection[UUID],
+    packages: Sequence[Package],
+    now: datetime,
+) -> None:
+    """Deliver packages to the offices that some updates have added, unless they were sent them."""
+    sent = {d.address: d for d in documents.list_deliveries(documents.list_packages(document))}
+    for code, last in sent.items():
+        address = documents.get_address(last)
+        for package in packages if address.is_wanted and address.added_by in updates else ():
+            if documents.find_delivery_to(package.id, code) is None:
+                ensure_delivery(documents, package, build_pending_route(last), now)
 
 
 def reopen_delivery(

@@ -1,4 +1,4 @@
-"""Decide what the recall of an update withdraws, in whichever order the packages are validated."""
+"""Decide what the recall of an update withdraws, and apply it again after a late change."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.reconciliation import (
-    build_pending_route,
     build_route_to_holder,
+    complete_additions,
     ensure_delivery,
     reconcile,
 )
@@ -64,7 +64,7 @@ def plan_update_recall(
     codes = {
         d.address
         for d in copies
-        if is_given_after(documents.get_address(d), since) and _was_given_later(documents, d, since)
+        if documents.get_address(d).is_wanted and _was_given_later(documents, d, since)
     }
     is_complete = bool(selected) and all(
         d.address in codes or documents.get_address(d).added_by for d in others
@@ -88,11 +88,6 @@ def plan_update_recall(
             and (delivery.address in addressed or address.group in addressed)
         ],
     )
-
-
-def is_given_after(address: RecipientAddress, at: datetime) -> bool:
-    """Return whether the sender's last decision gave an address the document after a time."""
-    return address.is_wanted and bool(address.decisions) and address.decisions[-1].at > at
 
 
 def _was_given_later(documents: DocumentSet, delivery: Delivery, since: datetime) -> bool:
@@ -124,14 +119,11 @@ def complete_later_additions(
     """Give the original to the offices whose addition overtook the recall of their only text."""
     packages = documents.list_packages(document)
     later = {p.id for p in packages if is_update(p) and p.received_at > recall.received_at}
-    if not later:
-        return
-    current = list_current_packages(documents, document, before=now)
-    for last in {d.address: d for d in documents.list_deliveries(packages)}.values():
-        address = documents.get_address(last)
-        for file in current if address.is_wanted and address.added_by in later else ():
-            if not is_update(file) and documents.find_delivery_to(file.id, last.address) is None:
-                ensure_delivery(documents, file, build_pending_route(last), now)
+    if later:
+        current = list_current_packages(documents, document, before=now)
+        complete_additions(
+            documents, document, later, [p for p in current if not is_update(p)], now
+        )
 
 
 def _list_later_recalls(documents: DocumentSet, at: datetime) -> list[Package]:
