@@ -61,6 +61,7 @@ from axis.services.installation.resources import use_database
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
 from tests.support.edxml_library import real_rebuild
+from tests.support.external_data import shared
 from tests.support.installation import (
     axis,
     axis_on_postgresql,
@@ -84,6 +85,7 @@ __all__ = [
     "cheap_passwords",
     "lend_installation",
     "real_rebuild",
+    "shared",
     "shortcuts",
     "syncs",
 ]
@@ -219,15 +221,6 @@ def tmp_path(
         with suppress(OSError):  # sockets and pipes cannot be copied
             shutil.copytree(folder, tmp_path_factory.mktemp(name), True, dirs_exist_ok=True)
     shutil.rmtree(folder, ignore_errors=True)
-
-
-@pytest.fixture(scope="session")
-def shared() -> Path:
-    """The folder of external test data, by default beside the checkout."""
-    folder = Path(os.environ["TEST_SHARED"])
-    if not folder.is_dir():
-        pytest.skip(f"needs the external test data in {folder}, or in the folder AXIS_SHARED")
-    return folder
 
 
 @pytest.fixture
