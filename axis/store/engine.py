@@ -55,6 +55,24 @@ READ_ONLY_POOL_SIZE: Final = 8
 _FILE_CREATION_LOCK: Final = threading.Lock()
 
 
+def parse_database_url(url: str) -> sa.URL:
+    """Return the parts of a database URL.
+
+    Raises:
+        AxisError: ``settings.invalid``: SQLAlchemy could not connect with it.
+    """
+    try:
+        parsed = sa.make_url(url)
+        parsed.get_dialect()().create_connect_args(parsed)
+    except (ValueError, sa.exc.ArgumentError):  # its message can quote a password
+        raise AxisError(
+            "settings.invalid",
+            source="[database] url / [audit] database_url",
+            reason="use sqlite:///FILE, or postgresql://HOST:PORT/DATABASE with a numeric port",
+        ) from None
+    return parsed
+
+
 def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
     """Create an SQLAlchemy engine that connects to SQLite or PostgreSQL on first use.
 
@@ -66,7 +84,7 @@ def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
         path = url.removeprefix("sqlite:///")
         Path(path).parent.mkdir(parents=True, exist_ok=True)
         engine = sa.create_engine(
-            url,
+            parse_database_url(url),
             hide_parameters=True,
             connect_args={"timeout": 60, "check_same_thread": False},
         )
@@ -107,7 +125,8 @@ def close_after_use(engine: sa.Engine) -> Iterator[None]:
 
 def _open_postgresql(url: str, parameters: Mapping[str, str], **options: Any) -> sa.Engine:
     """Create an engine whose sessions have the given parameters, and notice a vanished peer."""
-    engine = sa.create_engine(url, hide_parameters=True, pool_use_lifo=True, **options)
+    parsed = parse_database_url(url)
+    engine = sa.create_engine(parsed, hide_parameters=True, pool_use_lifo=True, **options)
 
     def add_keepalives(_dialect: object, _record: object, _args: object, given: Any) -> None:
         if "service" not in given:  # a service file has its own

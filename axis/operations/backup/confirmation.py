@@ -17,8 +17,6 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
-import sqlalchemy as sa
-
 from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
 from axis.formats.forms import read_form
@@ -32,6 +30,7 @@ from axis.operations.backup.folder import (
 from axis.privileges import act_as, can_change, can_replace, find_owner, is_root
 from axis.services.accounts.os_groups import SERVICE_ACCOUNT
 from axis.settings import Settings
+from axis.store.engine import parse_database_url
 
 CONFIG: Final = Path("/etc/axis/axis.toml")
 HOME: Final = Path("/var/lib/axis")
@@ -138,7 +137,7 @@ def _list_values(
 ) -> dict[str, tuple[str, Callable[[], object]]]:
     """Return each value that directs root, without passwords, and a test that it is harmless."""
     home, backup = settings.path(""), settings.path(settings.backup.path)
-    url, broker = sa.make_url(settings.database_url), urlsplit(settings.amqp.url)
+    url, broker = parse_database_url(settings.database_url), urlsplit(settings.amqp.url)
     is_sqlite, key = url.drivername.startswith("sqlite"), settings.notary.key
     library = str(parse_token_uri(key).module) if is_token_uri(key) else ""
     beside = sorted(p for p in list_named_paths(settings) if config and p.parent == config.parent)

@@ -26,7 +26,7 @@ from axis.operations.backup.folder import ROOT_ACCOUNT, TIMESTAMP_FORMAT, Backup
 from axis.operations.backup.wal import WalSnapshot
 from axis.privileges import act_as, is_root
 from axis.services.installation.resources import ping_database, use_database
-from axis.store.engine import open_read_connection
+from axis.store.engine import open_read_connection, parse_database_url
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.recovery import find_last_replayed_commit
 
@@ -145,7 +145,7 @@ def _run_recovery(
         file.write("\nsynchronous_standby_names = ''\n")
         if backup.settings.is_drill:
             file.write("archive_mode = off\nmax_logical_replication_workers = 0\n")
-    url = sa.make_url(backup.settings.database_url)
+    url = parse_database_url(backup.settings.database_url)
     user = url.username or backup.service.pw_name
     with tempfile.TemporaryDirectory(prefix="axis-restore-", dir="/tmp") as name:
         run = Path(name)
@@ -219,7 +219,7 @@ def _start(
     program = program or max(map(str, root.glob(f"*/bin/{tool}")), default=None)
     if program is None:
         raise AxisError("backup.tool-failed", tool=tool, reason="the program is not installed")
-    account, url = backup.database_account, sa.make_url(backup.settings.database_url)
+    account, url = backup.database_account, parse_database_url(backup.settings.database_url)
     # A local server is reached through its socket, where the account needs no password.
     is_local = url.host in (None, "localhost", "127.0.0.1", "::1")
     defaults = {"PGPORT": str(url.port or 5432)} | ({} if is_local else {"PGHOST": str(url.host)})

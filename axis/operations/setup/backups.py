@@ -11,7 +11,6 @@ import shutil
 from pathlib import Path
 from typing import Final
 
-import sqlalchemy as sa
 from msgspec import UNSET
 
 from axis.durable import create_folder, write_durably
@@ -39,6 +38,7 @@ from axis.operations.setup.servers import LocalCluster, find_cluster
 from axis.privileges import act_as
 from axis.settings import Settings
 from axis.store.checks import BACKUP_SLOT
+from axis.store.engine import parse_database_url
 
 DEFAULT_FOLDER: Final = "/srv/backup"
 #: systemd would take other characters for further arguments or directives.
@@ -150,7 +150,8 @@ def _find_synchronous_cluster(settings: Settings) -> LocalCluster | None:
 
 def _find_own_cluster(settings: Settings) -> LocalCluster | None:
     """Return the local cluster, unless its settings would also affect other programs."""
-    cluster, name = find_cluster(settings.database_url), sa.make_url(settings.database_url).database
+    cluster = find_cluster(settings.database_url)
+    name = parse_database_url(settings.database_url).database
     return cluster if cluster and cluster.list_databases() == {name} else None
 
 
@@ -175,7 +176,7 @@ def _query(statement: str) -> str:
 
 def build_connection_file(database_url: str, *, is_local: bool) -> str:
     """Return the variables for PostgreSQL's tools, as both systemd and root's shell read them."""
-    url = sa.make_url(database_url)
+    url = parse_database_url(database_url)
     variables = {"PGPORT": url.port or 5432, "PGHOST": None if is_local else url.host}
     variables |= {} if is_local else {"PGUSER": url.username, "PGPASSWORD": url.password}
     variables |= {f"PG{k.upper()}": str(v) for k, v in url.query.items() if k.startswith("ssl")}

@@ -12,7 +12,6 @@ from tempfile import NamedTemporaryFile
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
-import sqlalchemy as sa
 from psycopg import sql
 
 from axis.broker.connection import open_connection
@@ -29,6 +28,7 @@ from axis.operations.setup.machine import (
     start_unit,
 )
 from axis.settings import Settings
+from axis.store.engine import parse_database_url
 
 _STREAM_TIMEOUT_S: Final = 60
 
@@ -65,7 +65,7 @@ class LocalCluster:
 
 def find_cluster(database_url: str | None = None) -> LocalCluster | None:
     """Return the local cluster that a URL refers to, or the first one."""
-    url = sa.make_url(database_url or "postgresql://localhost")
+    url = parse_database_url(database_url or "postgresql://localhost")
     if url.host in LOOPBACK and Path("/usr/bin/pg_lsclusters").exists():
         for cluster in map(LocalCluster, run_program("pg_lsclusters", "-h").splitlines()):
             if not database_url or cluster.port == str(url.port or 5432):
@@ -77,7 +77,7 @@ def create_database(settings: Settings) -> None:
     """Create a local role and database if they are missing. An unused cluster gets checksums."""
     if not (cluster := find_cluster(settings.database_url)):
         return
-    url, databases = sa.make_url(settings.database_url), cluster.list_databases()
+    url, databases = parse_database_url(settings.database_url), cluster.list_databases()
     if url.database in databases:
         return
     refuse_existing_backup(settings.path(settings.backup.path))

@@ -11,8 +11,6 @@ from fnmatch import fnmatch
 from pathlib import Path
 from typing import Final
 
-import sqlalchemy as sa
-
 from axis import VIETNAM_TIMEZONE
 from axis.durable import open_durably, sync_folder
 from axis.errors import AxisError
@@ -38,6 +36,7 @@ from axis.operations.setup.rabbitmq import UNIT, LocalBroker
 from axis.operations.setup.servers import find_cluster, is_local_broker
 from axis.privileges import act_as
 from axis.settings import Settings
+from axis.store.engine import parse_database_url
 
 _SAVED: Final = Path("/var/backups/axis")
 _OLD_WRAPPER: Final = Path("/usr/local/bin/axis")
@@ -183,7 +182,7 @@ def _dump_installation(settings: Settings) -> Path:
     shutil.rmtree(folder := _SAVED / "incomplete", ignore_errors=True)
     folder.mkdir()
     try:
-        url = sa.make_url(settings.database_url)
+        url = parse_database_url(settings.database_url)
         files = keys = {CONFIG, *(path for _, path in list_secret_files(settings))}
         if url.drivername.startswith("sqlite"):
             files = keys | {Path(f"{url.database}{suffix}") for suffix in ("", "-wal")}

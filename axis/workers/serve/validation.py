@@ -6,8 +6,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from urllib.parse import urlsplit
 
-from sqlalchemy import make_url
-
 from axis.broker.connection import split_node_urls
 from axis.delivery.admission.policy import parse_policy
 from axis.delivery.workdays import WorkdayCalendar
@@ -17,6 +15,7 @@ from axis.services.ledger.cosigning import parse_witness
 from axis.services.systems.webhooks.transport import parse_networks
 from axis.settings import Settings
 from axis.store.bodies.errors import BodyStoreFullError
+from axis.store.engine import parse_database_url
 from axis.workers.serve.logs import check_log_settings
 from axis.workers.serve.processes import AdapterProcesses
 
@@ -25,7 +24,8 @@ def validate_settings(settings: Settings, adapters: AdapterProcesses, process: s
     """Raise an ``AxisError`` for the first invalid setting. ``serve`` stands for all processes."""
     parsers: dict[str, Callable[[], object]] = {
         "[logs]": lambda: check_log_settings(settings.logs),
-        "[database] url": lambda: make_url(settings.database_url),
+        "[database] url": lambda: parse_database_url(settings.database_url),
+        "[audit] database_url": lambda: parse_database_url(settings.audit_database_url),
         "[amqp] url": lambda: [urlsplit(url).port for url in split_node_urls(settings.amqp.url)],
         "[workdays]": lambda: WorkdayCalendar.from_settings(settings.workdays),
         "[policy] rules": lambda: parse_policy(settings.policy.rules),

@@ -33,10 +33,33 @@ def run(home: Path, text: str, command: str) -> Result:
         'bodies.url = "bucket"',
         'amqp.url = "amqp://127.0.0.1:port/"',
         'database.url = "postgresql://127.0.0.1:port/axis"',
+        'audit.database_url = "postgresql://127.0.0.1:port/axis"',
     ],
 )
 def test_check_refuses_invalid_settings(tmp_path: Path, text: str) -> None:
     assert isinstance(run(tmp_path, text, "init --check").exception, AxisError)
+
+
+@pytest.mark.parametrize("caller", ["root", "hoa"])
+@pytest.mark.parametrize("command", ["init --check", "db upgrade", "status"])
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgresql://127.0.0.1:port/axis",
+        "postgresql://axis:secret/axis",
+        "postgresql://127.0.0.1:/axis",
+        "postgresql:///axis?host=127.0.0.1&port=port",
+        "sqlite://axis.db",
+    ],
+)
+def test_a_malformed_database_url_is_explained_to_every_caller(
+    tmp_path, monkeypatch, url, command, caller
+):
+    monkeypatch.setattr("axis.services.accounts.os_account.get_os_account", lambda: caller)
+    error = run(tmp_path, f'database.url = "{url}"', command).exception
+    assert isinstance(error, AxisError)
+    assert error.code == "settings.invalid"
+    assert "secret" not in str(error)
 
 
 @pytest.mark.parametrize(
