@@ -60,6 +60,7 @@ from axis.operations.embedded.server import PrivateServer
 from axis.services.installation.resources import use_database
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
+from tests.support.clamd import clamd_folder
 from tests.support.edxml_library import real_rebuild
 from tests.support.external_data import shared
 from tests.support.installation import (
@@ -83,6 +84,7 @@ __all__ = [
     "axis",
     "axis_on_postgresql",
     "cheap_passwords",
+    "clamd_folder",
     "lend_installation",
     "real_rebuild",
     "shared",

@@ -5,6 +5,8 @@ import socket
 import subprocess
 import time
 from contextlib import contextmanager
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -14,14 +16,28 @@ PROGRAM = shutil.which("clamd") or shutil.which("clamd", path="/usr/sbin")
 
 
 @contextmanager
-def running_clamd(folder, options=""):
-    """Run the daemon with a signature for the standard test file, and yield it and its address."""
+def open_clamd_folder():
+    """Yield a new folder in /tmp, because Debian's AppArmor profile keeps clamd out of /var/tmp."""
+    with TemporaryDirectory(prefix="axis-clamd-", dir="/tmp") as name:
+        yield Path(name)
+
+
+@pytest.fixture
+def clamd_folder():
+    with open_clamd_folder() as folder:
+        yield folder
+
+
+@contextmanager
+def running_clamd(folder, options="", *, malware=None):
+    """Yield a daemon that detects ``malware`` or the standard test file, and its address."""
     if PROGRAM is None:
         pytest.skip("needs clamd from clamav-daemon")
     address = str(folder / "socket")
     for name in ("db", "tmp"):
-        (folder / name).mkdir()
-    (folder / "db/test.ndb").write_text(f"Test:0:*:{build_samples()['plain'].hex()}\n")
+        (folder / name).mkdir(exist_ok=True)
+    signature = (malware or build_samples()["plain"]).hex()
+    (folder / "db/test.ndb").write_text(f"Test:0:*:{signature}\n")
     (folder / "clamd.conf").write_text(
         f"LocalSocket {address}\nDatabaseDirectory {folder}/db\nTemporaryDirectory {folder}/tmp\n"
         f"Foreground yes\n{options}"

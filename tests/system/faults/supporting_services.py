@@ -24,7 +24,7 @@ from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.signing import load_log_signer
 from tests.support import mail_server, national_axis, portal, witness
 from tests.support.admin_console import open_admin_console
-from tests.support.clamd import running_clamd
+from tests.support.clamd import open_clamd_folder, running_clamd
 from tests.support.commands import call
 from tests.support.crl_server import Site
 from tests.support.documents import G22, H14, document, package
@@ -180,7 +180,8 @@ class SupportedAxis:
         site.files = {f"/{p.name}": p.read_bytes() for p in (self._home / "certs/crls").iterdir()}
         url = self._guard("Revocation server", site.url)
         self._configure("trust", crl_urls=tuple(url + path for path in site.files))
-        port = self._add_gate("Virus scanner", enter(running_clamd(folder))[1], b"")
+        _, scanner = enter(running_clamd(enter(open_clamd_folder())))
+        port = self._add_gate("Virus scanner", scanner, b"")
         self._configure("attachments", clamd=f"127.0.0.1:{port}")
 
     def _start_national_services(self) -> None:

@@ -5,9 +5,6 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import json
-import shutil
-import subprocess
-from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from uuid import UUID
 
@@ -31,6 +28,7 @@ from axis.store.migrate import downgrade_schema, upgrade_schema
 from axis.trust.pki import KeyKind, issue_certificate
 from cli import axis as command
 from tests.support.attachments import PROGRAM, build_package, build_zip, check_all
+from tests.support.clamd import running_clamd
 from tests.support.documents import G22, H14, H41, document
 
 G17, UNCONNECTED = "000.00.00.G17", "000.09.09.H41"
@@ -261,31 +259,11 @@ async def test_a_package_that_is_recorded_during_a_block_is_quarantined_afterwar
     assert states(axis, package) == {H41: "quarantined"}
 
 
-@contextmanager
-def running_clamd(folder, address):
-    """Run ClamAV's daemon with one harmless signature of our own and a low size limit."""
-    program = shutil.which("clamd") or shutil.which("clamd", path="/usr/sbin")
-    if program is None:
-        pytest.skip("needs clamd from clamav-daemon")
-    (folder / "db").mkdir()
-    (folder / "db/test.ndb").write_text(f"Axis.Test:0:*:{HARMLESS.hex()}\n")
-    (folder / "clamd.conf").write_text(
-        f"LocalSocket {address}\nDatabaseDirectory {folder}/db\nTemporaryDirectory {folder}\n"
-        "Foreground yes\nStreamMaxLength 1M\n"
-    )
-    words = [program, "--config-file", folder / "clamd.conf"]
-    with subprocess.Popen(words, stdout=subprocess.DEVNULL) as process:
-        try:
-            yield
-        finally:
-            process.kill()
-
-
 async def test_clamd_quarantines_malware_and_its_absence_never_counts_as_clean(
-    axis_on_postgresql, tmp_path_factory
+    axis_on_postgresql, clamd_folder
 ):
-    axis, folder = axis_on_postgresql, tmp_path_factory.mktemp("clam")
-    address = str(folder / "socket")
+    axis = axis_on_postgresql
+    address = str(clamd_folder / "socket")
     configure(axis, clamd=address, executables="warn")
     assert diagnose(axis) == ["attachment.scanner-unavailable"]
     clean = axis.sign(G22, build_package(document(1), {"a.txt": b"clean"}))
@@ -295,7 +273,7 @@ async def test_clamd_quarantines_malware_and_its_absence_never_counts_as_clean(
             await asyncio.sleep(0.01)
     assert (len(axis.outcomes[0].again), axis.count("delivery")) == (1, 0)
 
-    with running_clamd(folder, address):
+    with running_clamd(clamd_folder, "StreamMaxLength 1M\n", malware=HARMLESS):
         async with asyncio.timeout(60):
             while diagnose(axis):
                 await asyncio.sleep(0.05)
