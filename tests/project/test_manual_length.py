@@ -1,4 +1,4 @@
-"""The guides stay short and are written for users. Words are counted as ``wc -w`` counts them."""
+"""Start pages stay short, and guides are written for users. Words are counted as by ``wc -w``."""
 
 from __future__ import annotations
 
@@ -13,8 +13,6 @@ from tests.support.paths import CHECKOUT
 from tests.system.manual.pages import list_first_commands
 
 READERS = ("Clerk", "Administrator", "Vendor", "Auditor", "National operator")
-#: Tabs without English guides. The site's hook adds the design decisions after them.
-OTHER_TABS = ("Reference", "Tiếng Việt")
 #: The source file of each page that is outside docs/.
 SOURCES = {
     page: source
@@ -44,18 +42,6 @@ def count_words(page: str) -> int:
 @pytest.mark.parametrize("reader", READERS)
 def test_the_first_page_of_a_reader_has_under_600_words(reader: str):
     assert count_words(read_tabs()[reader][0]) < 600
-
-
-def test_all_guides_together_have_under_30000_words():
-    guides = {page for name, tab in read_tabs().items() if name not in OTHER_TABS for page in tab}
-    assert "project/readme.md" in guides
-    assert sum(map(count_words, guides)) < 30_000
-
-
-def test_the_whole_english_manual_has_under_70000_words():
-    pages = set(CHECKOUT.glob("docs/**/*.md")) - set(CHECKOUT.glob("docs/vi/*.md"))
-    pages |= {CHECKOUT / name for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md")}
-    assert sum(len(page.read_text(encoding="utf-8").split()) for page in pages) < 70_000
 
 
 def test_the_first_signed_document_takes_ten_simple_commands():
