@@ -17,6 +17,7 @@ from typing import Final
 from python_calamine import (
     CalamineError,
     CalamineWorkbook,
+    MergedCellsNotSupported,
     PasswordError,
     SheetTypeEnum,
     SheetVisibleEnum,
@@ -44,12 +45,17 @@ def read_visible_sheets(data: bytes) -> Iterator[tuple[str, Iterator[tuple[int, 
 
 
 def _iter_sheet_rows(book: CalamineWorkbook, name: str) -> Iterator[tuple[int, list[str]]]:
-    sheet = book.get_sheet_by_name(name)
+    try:
+        sheet = book.get_sheet_by_name(name, load_merged_cells=True)
+        merged_ranges = sheet.merged_cell_ranges
+    except MergedCellsNotSupported:  # an ODS file
+        sheet = book.get_sheet_by_name(name, load_merged_cells=False)
+        merged_ranges = []
     if sheet.start is None:
         return
     before = [""] * sheet.start[1]
     begins: dict[int, list[tuple[int, int]]] = {}  # merged cells that span several rows
-    for (top, column), (bottom, _) in sheet.merged_cell_ranges or ():
+    for (top, column), (bottom, _) in merged_ranges:
         if top < bottom:
             begins.setdefault(top + 1, []).append((column, bottom + 1))
     merged: dict[int, tuple[int, str]] = {}  # by column: the last row, and the value
