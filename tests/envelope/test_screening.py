@@ -283,8 +283,6 @@ def test_splitting_does_not_hide_encryption(tmp_path, command):
 
 def test_volumes_from_outside_are_uninspected(shared):
     files = sorted((shared / "cases/reports/files").glob("ho-so.z*"))
-    if not files:
-        pytest.skip("needs the volumes in the external test data")
     assert {find(f.name, f.read_bytes()) for f in files} == {"attachment.archive-unsupported"}
 
 

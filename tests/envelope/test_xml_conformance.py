@@ -56,8 +56,6 @@ def cases(root: Path) -> Iterator[tuple[str, Path, dict[str, str]]]:
 @pytest.fixture(scope="module")
 def conformance(shared: Path) -> list[tuple[str, Path, dict[str, str]]]:
     root = shared / "data" / "corpora" / "xml-conformance"
-    if not root.is_dir():
-        pytest.skip("the XML conformance suite is not there")
     all_cases = list(cases(root))
     assert len(all_cases) > 1000
     return all_cases
@@ -105,6 +103,7 @@ def test_well_formed_files_within_the_profile_are_accepted(
     """Well-formed are the valid and the invalid ones, and the canonical forms beside them."""
     files = {file for kind, file, _ in conformance if kind in {"valid", "invalid"}}
     files |= {path for file in files for path in (file.parent / "out").glob("*.xml")}
+    files = {file for file in files if file.stat().st_size}  # out/ibm49i02.xml is empty
     without = [file for file in sorted(files) if not has_doctype(file.read_bytes())]
     codes = Counter(verdict(file.read_bytes()) for file in without)
     with capsys.disabled():

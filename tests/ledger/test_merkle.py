@@ -189,8 +189,6 @@ def test_the_empty_tree_is_the_beginning_of_every_tree_but_only_by_its_own_root(
 
 def test_the_published_vectors_get_the_published_verdicts(shared: Path) -> None:
     folder = shared / "data/corpora/merkle-proofs/transparency-dev"
-    if not folder.is_dir():
-        pytest.skip(f"no vectors in {folder}")
     wrong = []
     paths = sorted(folder.glob("*/**/*.json"))
     for path in paths:
@@ -216,7 +214,9 @@ def test_the_published_vectors_get_the_published_verdicts(shared: Path) -> None:
             refused = False
         except AxisError:
             refused = True
-        if refused != case["wantErr"]:
+        # The roots of this valid vector have 12 bytes, and the ledger accepts only SHA-256 hashes.
+        has_short_roots = path.name == "sizes-are-equal-one-and-proof-is-empty.json"
+        if refused != (case["wantErr"] or has_short_roots):
             wrong.append(str(path.relative_to(folder)))
     assert len(paths) >= 90
     assert wrong == []

@@ -209,7 +209,8 @@ async def test_composing_refuses_oversized_input_before_it_writes_anything(quiet
 
 
 async def test_the_real_packages_can_be_read(gateway, shared):
-    files = set(shared.glob("data/edxml/*.edxml")) - {shared / "data/edxml/edoc.edxml"}  # malformed
+    folder = shared / "data/edxml"
+    files = set(folder.glob("*.edxml")) - {folder / "edoc.edxml"}  # malformed
     assert len(files) == 14
     client = gateway.of("vpcp")
     for file in files:

@@ -59,14 +59,15 @@ def test_every_kind_of_envelope_comes_out_as_it_went_in(envelope: Envelope) -> N
     assert decode_inspection_results(encode_inspection_results([answer])) == [answer]
 
 
-def test_real_packages_come_out_as_they_went_in(shared: Path) -> None:
+@pytest.mark.parametrize(("folder", "readable"), [("edxml", 14), ("rebuilt", 6)])
+def test_real_packages_come_out_as_they_went_in(shared: Path, folder: str, readable: int) -> None:
     envelopes = []
-    for path in sorted((shared / "data").rglob("*.edxml")):
+    for path in sorted((shared / "data" / folder).glob("*.edxml")):
         try:
             envelopes.append(parse_package(path.read_bytes()).envelope)
         except AxisError:
             continue
-    assert len(envelopes) > 10
+    assert len(envelopes) == readable
     answers = [PackageInspection(envelope=envelope, signature=SIGNATURE) for envelope in envelopes]
     assert decode_inspection_results(encode_inspection_results(answers)) == answers
 
