@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections import Counter
 
 import pytest
@@ -39,6 +40,8 @@ def mark_test(item: pytest.Function) -> None:
         markers.add("system")
     if item.nodeid.startswith("tests/system/deploy/"):
         markers.add("deploy")
+    if "root" in markers and os.geteuid() != 0:
+        item.add_marker(pytest.mark.skip(reason="needs root"))
     if is_quick(item.nodeid, markers):
         markers.add("quick")
     for name in markers - given:

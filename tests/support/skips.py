@@ -9,7 +9,7 @@ import pytest
 
 #: The beginnings of the reasons that CI accepts, because it cannot provide what these tests need.
 EXPECTED_REASONS = (
-    "needs a checkout that other accounts can read",
+    "needs root",  # .ci/run leaves these tests to its run as root
     "needs the file locks of Windows",
     "needs Go 1.26",
     "needs PowerShell 7",

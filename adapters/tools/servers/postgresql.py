@@ -131,8 +131,9 @@ class PrivatePostgreSQL(PrivateServer):
             self._initialise(programs, account)
         (port,) = find_free_ports(1)
         self._state["port"] = port
-        with (self.data / "axis.conf").open("w") as configuration:
-            configuration.write(_CONFIGURATION.format(port=port))
+        configuration = self.data / "axis.conf"
+        configuration.write_text(_CONFIGURATION.format(port=port))
+        configuration.chmod(0o644)  # the server's account must read it, whatever root's umask is
         return ServerLease.start(
             self.folder,
             [

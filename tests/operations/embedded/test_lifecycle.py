@@ -112,7 +112,8 @@ def test_a_server_ends_with_a_holder_that_dies_in_the_middle_of_the_start(
     assert _processes_of(folder) == []
 
 
-def test_a_disposable_server_takes_its_folder_with_it(tmp_path: Path):
+def test_a_disposable_server_starts_with_any_umask_and_takes_its_folder_with_it(tmp_path: Path):
+    os.umask(0o077)
     with PrivatePostgreSQL(tmp_path / "postgresql", disposable=True) as server:
         data = server.data
         assert data.exists()
@@ -246,7 +247,7 @@ def test_a_missing_server_is_reported_with_installation_instructions(
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can hide /proc")
+@pytest.mark.root
 def test_the_demo_runs_without_proc(tmp_path: Path):
     script = 'mount -t tmpfs none /proc && exec "$0" -m cli demo'
     subprocess.run(
