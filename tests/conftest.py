@@ -4,7 +4,7 @@ The servers are started when a test first needs them, once for a whole run: the 
 pytest-xdist share them, and they end with the last process that holds them.
 
 =====================  =============================================================================
-``shared``             the folder of external test data; the test is skipped if it is missing
+``shared``             the folder of external test data; the test is skipped if its set is missing
 ``real_rebuild``       the Government's Java library; the test is skipped without AXIS_EDXML_JARS
 ``now``                a fixed time
 ``same_hour``          keeps the end of an hour, and thus of any reporting period, out of the test
@@ -18,6 +18,7 @@ pytest-xdist share them, and they end with the last process that holds them.
 ``tmp_path``           a folder in memory, except for tests that are marked ``disk`` or ``system``
 ``own_rabbitmq``       a private RabbitMQ for this test alone, which may kill and restart it
 ``own_postgresql``     a private PostgreSQL for this test alone, which may kill and restart it
+``readable_program``   lets root continue as another account, even below a folder of mode 700
 ``syncs``              tells whether a file that the test has written would survive a power failure
 ``uncalled_url``       a server that nothing may connect to; the test fails if something does
 =====================  =============================================================================
@@ -52,7 +53,6 @@ from hypothesis.internal.conjecture import providers
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.broker.management import parse_vhost
-from axis.operations.doctor.disks import VOLATILE_FILE_SYSTEMS, get_file_system_type
 from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError
 from axis.operations.embedded.lease import is_keeper_running, wait_for_keeper_exit
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
@@ -72,12 +72,14 @@ from tests.support.installation import (
 from tests.support.markers import mark_test
 from tests.support.passwords import cheap_passwords, make_database_login_cheap
 from tests.support.paths import CHECKOUT
+from tests.support.readable_program import program_copies, readable_program
 from tests.support.reuse import Lender
 from tests.support.reused_database import ReusedDatabase
 from tests.support.reused_vhost import ReusedVirtualHost
 from tests.support.shards import ShardPlugin
 from tests.support.shortcuts import shortcuts
 from tests.support.skips import SkipPlugin
+from tests.support.surroundings import UMASK, normalize_surroundings
 from tests.support.syncs import syncs
 
 __all__ = [
@@ -86,6 +88,8 @@ __all__ = [
     "cheap_passwords",
     "clamd_folder",
     "lend_installation",
+    "program_copies",
+    "readable_program",
     "real_rebuild",
     "shared",
     "shortcuts",
@@ -104,6 +108,7 @@ if "AXIS_EDXML_JARS" in os.environ:
 for _name in [name for name in os.environ if name.startswith("AXIS_")]:
     if _name != "AXIS_DEPLOY_CACHE":
         del os.environ[_name]
+normalize_surroundings()
 
 # The same examples in every run, and no limit on wall-clock time.
 settings.register_profile("seeded", derandomize=True, database=None, deadline=None)
@@ -132,9 +137,6 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(SkipPlugin(is_strict=bool(os.environ.get("TEST_STRICT_SKIPS"))))
     if shard := os.environ.get("TEST_SHARD"):
         config.pluginmanager.register(ShardPlugin(shard))
-    if get_file_system_type(Path(tempfile.gettempdir())) in VOLATILE_FILE_SYSTEMS:
-        # Some tests judge disks, and all together write more than memory should hold.
-        os.environ["TMPDIR"] = tempfile.tempdir = "/var/tmp"
     if not hasattr(config, "workerinput"):
         earlier = [*DISK.parent.glob(f"{DISK.name}-*"), *MEMORY.parent.glob(f"{MEMORY.name}-*")]
         for folder in earlier if os.name == "posix" else ():  # signal 0 is Ctrl+C on Windows
@@ -201,10 +203,8 @@ ON_DISK = ("disk", "system")
 @pytest.fixture(autouse=True)
 def _same_umask() -> Iterator[None]:
     """Undo what a process of the axis does at its start, where a test runs it in this process."""
-    before = os.umask(0o022)
-    os.umask(before)
     yield
-    os.umask(before)
+    os.umask(UMASK)
 
 
 @pytest.fixture

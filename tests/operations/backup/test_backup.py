@@ -139,12 +139,16 @@ def test_generations_are_pruned_except_the_last_verified_one(site: Site) -> None
     assert overdue == [0, 1, 2, 3]
 
 
-def test_a_missing_setting_folder_or_account_is_explained(site: Site) -> None:
+@pytest.mark.root
+def test_a_missing_account_is_explained(site: Site) -> None:
     assert site.run("backup") == "ok"
-    if os.getuid() == 0:
-        manifest = site.backup / "files/manifest.json"
-        manifest.write_text(manifest.read_text().replace('"root"', '"no-such-account"'))
-        assert site.run("restore", site.backup) == "backup.account"
+    manifest = site.backup / "files/manifest.json"
+    manifest.write_text(manifest.read_text().replace('"root"', '"no-such-account"'))
+    assert site.run("restore", site.backup) == "backup.account"
+
+
+def test_a_missing_setting_or_folder_is_explained(site: Site) -> None:
+    assert site.run("backup") == "ok"
     shutil.rmtree(site.backup)
     assert site.run("backup") == "backup.folder"
     site.environment["AXIS_BACKUP_PATH"] = ""
@@ -288,6 +292,7 @@ def test_large_files_are_copied_only_if_the_axis_needs_them(site: Site) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("readable_program")
 def test_a_lost_slot_gets_a_new_backup_that_can_be_restored(own_postgresql: PrivatePostgreSQL):
     server, is_root, behind = own_postgresql, os.getuid() == 0, ["doctor.slot-behind"]
 
@@ -426,6 +431,7 @@ def test_blocked_commits_are_reported_and_do_not_block_alerts(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("readable_program")
 def test_postgresql_is_restored_to_its_last_commit_or_to_a_time(
     own_postgresql: PrivatePostgreSQL,
 ) -> None:

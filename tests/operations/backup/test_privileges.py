@@ -25,14 +25,12 @@ from axis.trust.token_access import reset_library
 from axis.workers.serve.prepare import prepare_installation
 from tests.support.backup_site import Site
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its account")
-
 SERVICE = pwd.getpwnam("nobody")
 SECRET = "only_root_knows"
 
 
 @pytest.fixture
-def site(sqlite_template: Path) -> Iterator[Site]:
+def site(sqlite_template: Path, readable_program: str) -> Iterator[Site]:
     """An installation with a backup, whose settings belong to the service."""
     with tempfile.TemporaryDirectory() as name:
         Path(name).chmod(0o755)
@@ -82,6 +80,7 @@ def edit(path: Path, old: object, new: object) -> None:
 @pytest.mark.parametrize(
     "trap", ["ln -s $PWD/private", "ln -s $PWD/private/note", "ln private/note", "mkfifo"]
 )
+@pytest.mark.root
 def test_no_link_or_pipe_leads_to_the_files_of_root(site, capsys, trap, step):
     paths = ["home/drill.json", "home/axis.db.restoring", "home/.backup-database-failure"]
     paths += sorted(shell(site, "find home backup/*/ -mindepth 1 -maxdepth 2").split())
@@ -99,6 +98,7 @@ def test_no_link_or_pipe_leads_to_the_files_of_root(site, capsys, trap, step):
 
 @pytest.mark.parametrize("is_lost", [False, True])
 @pytest.mark.parametrize("target", ["private", "private/new", "home/link", "home/../private"])
+@pytest.mark.root
 def test_no_path_in_the_settings_directs_root(site, capsys, target, is_lost):
     shell(site, "ln -s $PWD/private home/link; chown -h nobody home/link")
     file = max(site.backup.glob("files/config/*")) if is_lost else site.config
@@ -112,6 +112,7 @@ def test_no_path_in_the_settings_directs_root(site, capsys, target, is_lost):
             site.run("backup")
 
 
+@pytest.mark.root
 def test_a_saved_version_replaces_only_older_settings_of_root(site):
     shutil.chown(site.config, "root")
     assert site.run("backup") == "ok"
@@ -123,6 +124,7 @@ def test_a_saved_version_replaces_only_older_settings_of_root(site):
     assert site.run("restore", site.backup, "--yes") == "ok"
 
 
+@pytest.mark.root
 def test_no_manifest_names_a_target_or_an_account(site, capsys):
     file = site.backup / "files/manifest.json"
     manifest = json.loads(file.read_text())
@@ -148,6 +150,7 @@ def test_no_manifest_names_a_target_or_an_account(site, capsys):
         *("axis@/a?sslcrl%3D$(id)x=1", "axis:a%0Ab@/a", "axis@/a;b"),
     ],
 )
+@pytest.mark.root
 def test_the_service_chooses_no_database_for_the_account_of_postgresql(site, url):
     if not shell(site, "getent passwd postgres || true"):
         pytest.skip("PostgreSQL is not installed")
@@ -159,6 +162,7 @@ def test_the_service_chooses_no_database_for_the_account_of_postgresql(site, url
 
 
 @pytest.mark.parametrize("has_record", [True, False])
+@pytest.mark.root
 def test_a_lost_machine_with_other_user_ids_gets_settings_of_root(site, monkeypatch, has_record):
     shell(site, "echo '# a://b:c@d' >> etc/axis.toml; install -o nobody /dev/null etc/a.secret")
     assert site.run("backup") == "ok"
@@ -180,17 +184,23 @@ def test_a_lost_machine_with_other_user_ids_gets_settings_of_root(site, monkeypa
             assert [e.code for e in run_checks(site.settings, ["secrets"])[0].troubles] == codes
 
 
-def test_other_commands_do_not_stay_root_for_a_home_that_the_service_names(site, capsys):
+@pytest.mark.root
+def test_other_commands_do_not_stay_root_for_a_home_that_the_service_names(
+    site, capsys, readable_program
+):
     edit(site.config, site.home, site.root / "private")
     shell(site, "ln -s $PWD/private home/inbox; ln -s $PWD/private/note home/agent.toml")
     with watch_root(site, capsys):
         for words in (["db", "upgrade"], ["agent", "list", "--folder", site.home]):
             command = [sys.executable, "-m", "cli", "--config", site.config, *words]
-            done = subprocess.run(command, env={}, capture_output=True, text=True, check=False)
+            options = {"env": {"PYTHONPATH": readable_program}, "cwd": "/", "text": True}
+            done = subprocess.run(command, capture_output=True, check=False, **options)
             print(done.stderr)
             assert done.returncode
+            assert "Traceback" not in done.stderr
 
 
+@pytest.mark.root
 def test_no_program_or_library_can_return_to_root(site):
     with act_as(SERVICE):
         assert set(shell(site, "grep ^Uid /proc/self/status").split()[1:]) == {str(SERVICE.pw_uid)}
@@ -205,6 +215,7 @@ def test_a_backup_path_adds_nothing_to_a_unit(folder):
         build_override("[Service]\nReadWritePaths=/srv/backup\n", Path(folder))
 
 
+@pytest.mark.root
 def test_the_service_cannot_drop_an_approval_rule_from_the_saved_settings(site):
     site.config.write_text(site.config.read_text() + '\n[people]\ntwo_persons = ["cert"]\n')
     shell(site, f"chown root:{SERVICE.pw_gid} etc/axis.toml; chmod 640 etc/axis.toml")
@@ -225,6 +236,7 @@ def test_no_part_of_a_database_url_runs_in_the_shell_of_root(tmp_path, text):
 
 
 @pytest.mark.parametrize("options", [[], ["--trust-settings"]])
+@pytest.mark.root
 def test_a_forged_version_does_not_replace_the_settings_from_the_safe(site, options):
     shutil.chown(site.config, "root")
     assert site.run("backup") == "ok"
@@ -233,6 +245,7 @@ def test_a_forged_version_does_not_replace_the_settings_from_the_safe(site, opti
     assert "# x" not in site.config.read_text()
 
 
+@pytest.mark.root
 def test_the_service_appoints_no_administrator_of_the_broker(site):
     site.config.unlink()
     with max(site.backup.glob("files/config/*")).open("a") as file:

@@ -37,7 +37,7 @@ def query(server: PrivatePostgreSQL, statement: str) -> object:
 
 
 @pytest.fixture
-def site(own_postgresql: PrivatePostgreSQL) -> Iterator[Site]:
+def site(own_postgresql: PrivatePostgreSQL, readable_program: str) -> Iterator[Site]:
     """An installation with one package, a generation and a replication slot."""
     with tempfile.TemporaryDirectory() as name:
         Path(name).chmod(0o755)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import getpass
 import ssl
 import subprocess
 from datetime import timedelta
@@ -17,6 +16,7 @@ from axis.errors import AxisError
 from axis.operations.setup import answers
 from axis.operations.setup.backups import build_override
 from axis.operations.setup.machine import run_program
+from axis.services.accounts.os_account import get_os_account
 from axis.settings import parse_settings
 from tests.support.paths import CHECKOUT
 
@@ -68,14 +68,16 @@ def test_the_administrators_are_two_different_people():
 
 
 def test_a_backup_folder_must_be_writable_for_the_sandboxed_services():
-    options = {"is_new": True, "user": getpass.getuser()}
+    options = {"is_new": True, "user": get_os_account()}
     for text in ("", "b", "/", "/home", "/tmp/b", "/var/lib/axis/b", "/mnt/a b", "/mnt/%i"):
         assert find_code(answers.parse_backup_folder, text, **options) == "setup.backup-folder"
 
 
 def test_a_new_axis_is_kept_out_of_an_existing_backup(monkeypatch, tmp_path):
     monkeypatch.setattr(answers, "_UNSUITABLE_FOLDERS", ())
-    parse = partial(answers.parse_backup_folder, user=getpass.getuser())
+    # The caller stands in for the service, which would not own the parent of a real backup folder.
+    monkeypatch.setattr(answers, "can_replace", lambda *_: False)
+    parse = partial(answers.parse_backup_folder, user=get_os_account())
     assert parse(f"{tmp_path}/sao-lưu/", is_new=True) == tmp_path / "sao-lưu"
     assert list(tmp_path.iterdir()) == []
     (tmp_path / "wal").mkdir()

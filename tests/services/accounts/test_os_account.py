@@ -15,8 +15,6 @@ import pytest
 
 from tests.support.paths import CHECKOUT
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its account")
-
 SERVICE, CALLER = pwd.getpwnam("nobody"), pwd.getpwnam("daemon")
 PERSON = 54321  #: an account with a login shell, which only the test's process knows
 IDENTIFY = f"""
@@ -53,6 +51,7 @@ def home() -> Iterator[Path]:
         (PERSON, PERSON, 0, f"lan {PERSON}"),
     ],
 )
+@pytest.mark.root
 def test_only_root_and_the_service_can_name_a_caller(home, uid, owner, sudo_uid, expected):
     os.chown(home, owner, -1)
     variables = {"SUDO_USER": "hoa"} | ({} if sudo_uid is None else {"SUDO_UID": str(sudo_uid)})
@@ -61,18 +60,13 @@ def test_only_root_and_the_service_can_name_a_caller(home, uid, owner, sudo_uid,
 
 
 @pytest.fixture
-def run_as_root(home):
+def run_as_root(home, readable_program):
     """Run the program as root. It continues as the service, which must be able to read it."""
-    probe = [sys.executable, "-c", "import cli"]
-    try:
-        subprocess.run(probe, user=SERVICE.pw_uid, cwd="/", check=True, capture_output=True)
-    except (OSError, subprocess.CalledProcessError):
-        pytest.skip("needs a checkout that other accounts can read")
 
     def run(*words, cwd=home, **variables):
         return subprocess.run(
             [sys.executable, "-m", "cli", *words],
-            env={"AXIS_HOME": str(home), **variables},
+            env={"AXIS_HOME": str(home), "PYTHONPATH": readable_program, **variables},
             cwd=cwd,
             capture_output=True,
             text=True,
@@ -82,6 +76,7 @@ def run_as_root(home):
     return run
 
 
+@pytest.mark.root
 def test_the_files_that_root_creates_belong_to_the_service(home, run_as_root, tmp_path):
     assert run_as_root("db", "upgrade").returncode == run_as_root("notary", "init").returncode == 0
     assert (home / "notary.key").exists()
@@ -92,14 +87,17 @@ def test_the_files_that_root_creates_belong_to_the_service(home, run_as_root, tm
 
 
 @pytest.mark.slow
-def test_a_departed_person_cannot_use_the_files_of_the_service(home, run_as_root):
+@pytest.mark.root
+def test_a_departed_person_cannot_use_the_files_of_the_service(home, run_as_root, readable_program):
     for words in ("db upgrade", "admin add root --all", "admin add daemon --all"):
         assert run_as_root(*words.split()).returncode == 0
 
     def create_authority(folder):
-        words = [sys.executable, "-m", "cli", "cert", "init-ca", folder]
+        program = f"import os; os.setuid({SERVICE.pw_uid}); import cli; cli.main()"
+        words = [sys.executable, "-c", program, "cert", "init-ca", folder]
         variables = {"AXIS_HOME": str(home), "SUDO_UID": str(CALLER.pw_uid)}
-        subprocess.run(words, user=SERVICE.pw_uid, cwd=home, env=variables, check=False)
+        variables["PYTHONPATH"] = readable_program
+        subprocess.run(words, cwd=home, env=variables, check=False)
         return (home / folder).exists()
 
     assert create_authority("before")
@@ -109,6 +107,7 @@ def test_a_departed_person_cannot_use_the_files_of_the_service(home, run_as_root
 
 @pytest.mark.skipif(not shutil.which("sudo"), reason="sudo is not installed")
 @pytest.mark.parametrize(("variables", "caller"), [({}, "0"), ({"SUDO_UID": "1"}, "1")])
+@pytest.mark.root
 def test_the_wrapper_keeps_the_caller_of_an_outer_sudo(variables, caller):
     wrapper = (CHECKOUT / "deploy" / "systemd" / "axis.sh").read_text()
     wrapper = wrapper.replace("/opt/axis/bin/axis", "printenv").replace("-u axis", "-u nobody")
@@ -118,6 +117,7 @@ def test_the_wrapper_keeps_the_caller_of_an_outer_sudo(variables, caller):
 
 
 @pytest.mark.parametrize("command", ["backup", "restore"])
+@pytest.mark.root
 def test_the_wrapper_lets_root_stay_root_for_backups(command):
     wrapper = (CHECKOUT / "deploy" / "systemd" / "axis.sh").read_text()
     wrapper = wrapper.replace("/opt/axis/bin/axis", "sh -c 'id -u'")
@@ -133,6 +133,7 @@ def test_the_sudoers_rule_is_valid():
 @pytest.mark.parametrize(
     ("variables", "caller"), [({}, "root"), ({"SUDO_USER": "daemon"}, "daemon")]
 )
+@pytest.mark.root
 def test_the_container_script_passes_the_caller_and_the_arguments(variables, caller, tmp_path):
     (program := tmp_path / "axis").write_text('#!/bin/sh\necho "$SUDO_UID:$SUDO_USER:$2"\n')
     program.chmod(0o755)

@@ -63,12 +63,8 @@ def test_simultaneous_and_repeated_runs_create_everything_once(settings):
         "AXIS_DATABASE_URL": settings.database.url,
         "AXIS_AMQP_URL": settings.amqp.url,
     }
-    umask = os.umask(0o022)
-    try:
-        for words in (["init"], ["db", "check"]):
-            assert CliRunner().invoke(cli.axis, words, env=environment).exit_code == 0
-    finally:
-        os.umask(umask)
+    for words in (["init"], ["db", "check"]):
+        assert CliRunner().invoke(cli.axis, words, env=environment).exit_code == 0
     assert read_keys(settings) == keys
     assert asyncio.run(has_intake_queue(settings.amqp.url))
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -14,13 +12,6 @@ from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine, transaction
 from axis.store.tables import METADATA
 from axis.workers.process import restrict_file_permissions
-
-
-@pytest.fixture(autouse=True)
-def _usual_umask() -> Iterator[None]:
-    before = os.umask(0o022)
-    yield
-    os.umask(before)
 
 
 def _mode(path: Path) -> int:
