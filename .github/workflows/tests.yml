@@ -45,10 +45,8 @@ jobs:
           PYTHON: ${{ steps.python.outputs.python-path }}
           SHARD: ${{ matrix.shard }}/3
           SUITE: ${{ matrix.suite == 'slow' && '--slow' || '' }}
-        # Some tests mount disks and change accounts, so they need root and a readable checkout.
+        # Some tests mount disks and change accounts, so they need root.
         run: |
-          chmod o+x "$HOME"
-          sudo git config --system --add safe.directory "$PWD"
           sudo env -i HOME=~root LANG=C.UTF-8 "PATH=$PATH" "PYTHON=$PYTHON" .ci/run ${SUITE:+"$SUITE"} "$SHARD"
       - name: Keep the logs
         if: failure()
