@@ -82,6 +82,7 @@ DEMANDING = (
     "operations/backup/test_recovery_key.py::test_the_program_age",
     "operations/setup/test_answers.py::test_a_certificate_that_clients",
     "operations/setup/test_answers.py::test_a_chain_is_reordered",
+    "project/test_release_stages.py",
     "services/accounts/test_os_account.py",
     "services/attachments/inspection/test_scanner.py",
     "services/audit/test_evidence.py",

@@ -10,7 +10,7 @@ import os
 import pytest
 
 from tests.system.deploy.first_year import accounts, stages
-from tests.system.deploy.first_year.opening import open_province
+from tests.system.deploy.first_year.opening import get_release, open_province
 
 pytestmark = [
     pytest.mark.timeout(900, func_only=True),
@@ -47,6 +47,13 @@ def earlier_stages(province, request):
     stage = request.getfixturevalue("stage") if "stage" in request.fixturenames else None
     for earlier in STAGES[: STAGES.index(stage) if stage else None]:
         province.live_through(earlier)
+
+
+@pytest.mark.timeout(3600)
+def test_the_release_and_its_successor_are_built():
+    """The files are cached, so this test can run ahead of the year."""
+    for folder in (release := get_release(), release / "next"):
+        assert len([*folder.glob("axis_*.deb"), *folder.glob("axis-agent-*.exe")]) == 2
 
 
 @pytest.mark.usefixtures("earlier_stages")

@@ -1,0 +1,123 @@
+"""``./run release`` runs each check once, and reports only what has passed on the present code.
+
+The checks are stand-ins here, because the real ones take hours.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from tests.support.mailbox import wait_for
+from tests.support.paths import CHECKOUT
+
+pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="Git is not installed")
+
+#: Records its call, and then behaves as the variables say.
+CHECK = """#!/bin/sh
+echo "$(cat code) $*" >>"$CALLS"
+echo "skipped 2: a reason"
+case "$*" in
+*"$HANG"*) echo $$ >"$CALLS.new" && mv "$CALLS.new" "$CALLS.pid" && exec sleep 300 ;;
+*"$FAIL"*) exit 1 ;;
+esac
+"""
+
+
+class Project:
+    def __init__(self, folder):
+        self.checkout, self.calls = folder / "Trục liên thông", folder / "calls"
+        for name in (".ci", "tests/system/deploy", "../bin"):
+            (self.checkout / name).mkdir(parents=True)
+        shutil.copy(CHECKOUT / ".ci/release", self.checkout / ".ci")
+        for name, text in (("run", CHECK), ("../bin/id", "#!/bin/sh\necho 0")):
+            (self.checkout / name).write_text(text)
+            (self.checkout / name).chmod(0o755)
+        for name in ("test_one.py", "test_two.py"):
+            (self.checkout / "tests/system/deploy" / name).touch()
+        (self.checkout / ".gitignore").write_text("/var/\n")
+        self.variables = {"PATH": f"{folder}/bin:{os.environ['PATH']}", "CALLS": str(self.calls)}
+        self.variables |= {"HANG": "nothing", "FAIL": "nothing"}
+        self.git("init")
+        self.commit("first")
+
+    def git(self, *words):
+        words = ["git", "-c", "user.name=a", "-c", "user.email=a@example.vn", *words]
+        subprocess.run(words, cwd=self.checkout, env=self.variables, check=True)
+
+    def commit(self, code):
+        (self.checkout / "code").write_text(code)
+        self.git("add", ".")
+        self.git("commit", "--allow-empty", "-m", code)
+
+    def start(self, *words, **variables):
+        self.calls.write_text("")
+        words = [self.checkout / ".ci/release", *words]
+        return subprocess.Popen(words, env=self.variables | variables, stdout=-1, text=True)
+
+    def run(self, *words, **variables):
+        """Return the exit code, the results of the stages that have one, and the checks' calls."""
+        with self.start(*words, **variables) as process:
+            rows = [line.split() for line in process.stdout][1:]
+        results = {row[0]: row[1] for row in rows if len(row) == 5 and row[1] != "-"}
+        return process.returncode, results, self.calls.read_text().splitlines()
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+def test_a_failed_stage_stops_no_other_and_only_it_is_repeated(project):
+    code, results, calls = project.run("deploy", FAIL="test_one")
+    assert (code, results, len(calls)) == (1, {"deploy-one": "failed", "deploy-two": "passed"}, 2)
+    code, results, calls = project.run("deploy")
+    assert (code, set(results.values())) == (0, {"passed"})
+    assert calls == ["first test --deploy tests/system/deploy/test_one.py"]
+    assert project.run("--status") == (1, results, [])  # the other stages have not run
+    assert project.run("--again", "deploy-two", FAIL="test_two")[1]["deploy-two"] == "failed"
+
+
+def test_a_result_holds_only_for_the_files_that_were_checked(project):
+    passed = {"search-link": "passed"}
+    project.run("search-link")
+    project.commit("first")
+    assert project.run("search-link") == (0, passed, [])
+    (project.checkout / "code").write_text("uncommitted")
+    code, _, (call,) = project.run("--again", "search-link")
+    assert (code, call.split()[0]) == (1, "first")
+    project.commit("second")
+    assert project.run("--status", "search-link") == (1, {"search-link": "outdated"}, [])
+    code, results, (call,) = project.run("search-link")
+    assert (code, results, call.split()[0]) == (0, passed, "second")
+
+
+def test_the_seed_is_kept_after_a_fix(project):
+    (before,) = project.run("search-random", FAIL="--seed")[2]
+    project.commit("fixed")
+    assert project.run("search-random")[2] == [before.replace("first", "fixed")]
+    assert before.partition("--seed")[2].split()[0].isdecimal()
+
+
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGHUP, signal.SIGKILL])
+def test_an_interrupted_run_continues_with_the_unfinished_stage(project, how):
+    with project.start("deploy", HANG="test_two") as process:
+        wait_for((record := project.calls.with_suffix(".pid")).exists)
+        assert project.run("deploy")[0] == 3
+        process.send_signal(how)
+    if how == signal.SIGKILL:
+        os.kill(int(record.read_text()), how)
+    else:
+        with pytest.raises(ProcessLookupError):
+            os.kill(int(record.read_text()), 0)
+    assert project.run("--status")[1] == {"deploy-one": "passed", "deploy-two": "unfinished"}
+    code, _, calls = project.run("deploy")
+    assert (code, calls) == (0, ["first test --deploy tests/system/deploy/test_two.py"])
+
+
+def test_an_unknown_stage_is_refused_before_anything_runs(project):
+    assert project.run("deploy", "dep") == (2, {}, [])
