@@ -67,7 +67,7 @@ def parse_database_url(url: str) -> sa.URL:
     except (ValueError, sa.exc.ArgumentError):  # its message can quote a password
         raise AxisError(
             "settings.invalid",
-            source="[database] url / [audit] database_url",
+            source="[database] url or [audit] database_url",
             reason="use sqlite:///FILE, or postgresql://HOST:PORT/DATABASE with a numeric port",
         ) from None
     return parsed
