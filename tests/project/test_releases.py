@@ -82,11 +82,14 @@ class StoredInstallation:
 
 
 @pytest.fixture
-def stored(request, tmp_path):
+def stored(request, tmp_path, time_machine):
+    """A stored installation one day after it was written, because its certificates expire."""
     release, name = request.param
     with tarfile.open(ARCHIVES / f"release-{release}.tar.xz") as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # absent in 3.11.2
         archive.extractall(tmp_path)
+        written = datetime.fromtimestamp(max(member.mtime for member in archive), UTC)
+    time_machine.move_to(written + timedelta(days=1))
     folder = tmp_path / name
     url = f"sqlite:///{folder / 'home' / 'axis.db'}"
     if name == "postgresql":
