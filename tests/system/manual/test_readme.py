@@ -30,8 +30,9 @@ class Checkout:
             (folder / name).mkdir()
         for name in ("run", "clients/practice.sh"):
             shutil.copy(CHECKOUT / name, folder / name)
-        for name in ("deploy", "examples", "setup.cfg", "pyproject.toml", "constraints.txt"):
-            (folder / name).symlink_to(CHECKOUT / name)
+        for path in CHECKOUT.glob("[!.]*"):
+            if path.name not in ("clients", "run", "var"):
+                (folder / path.name).symlink_to(path)
         for name in ("bin", "lib", "pyvenv.cfg"):
             (folder / ".venv" / name).symlink_to(Path(sys.prefix, name))
         self.variables = os.environ | {
