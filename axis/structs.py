@@ -56,7 +56,8 @@ def get_type_info(kind: Any) -> inspect.Type:
 
 def describe_json_error(error: Exception) -> str:
     """Describe a JSON decoding error without the parser's internal type names."""
-    if isinstance(error, UnicodeError):
+    # msgspec raises the first until version 0.22, and the second from 0.23.
+    if isinstance(error, UnicodeError) or str(error).startswith("Invalid UTF-8"):
         return "the text is not UTF-8"
     if isinstance(error, RecursionError):
         return "the JSON is nested too deeply"

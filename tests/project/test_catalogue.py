@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import ast
+import gettext
+import io
 import re
 
 from axis.commands.notary import init, notary
@@ -46,7 +48,11 @@ def test_a_translation_has_the_same_placeholders():
 
 
 def test_the_compiled_catalogue_is_up_to_date():
-    assert catalogue.COMPILED.read_bytes() == catalogue.mo(catalogue.read()), HOW
+    files = catalogue.COMPILED.read_bytes(), catalogue.mo(catalogue.read())
+    stored, compiled = (gettext.GNUTranslations(io.BytesIO(file)) for file in files)
+    # The header, which has the empty key, names the version of Babel.
+    assert stored._catalog | {"": ""} == compiled._catalog | {"": ""}, HOW
+    assert stored.info()["plural-forms"] == compiled.info()["plural-forms"], HOW
 
 
 def test_translated_texts_are_literals_with_placeholders():
