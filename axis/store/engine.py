@@ -64,13 +64,20 @@ def parse_database_url(url: str) -> sa.URL:
     try:
         parsed = sa.make_url(url)
         parsed.get_dialect()().create_connect_args(parsed)
-    except (ValueError, sa.exc.ArgumentError):  # its message can quote a password
-        raise AxisError(
-            "settings.invalid",
-            source="[database] url or [audit] database_url",
-            reason="use sqlite:///FILE, or postgresql://HOST:PORT/DATABASE with a numeric port",
-        ) from None
+        if parsed.host and not parsed.host.startswith("/"):
+            parsed.host.encode("idna")  # as the resolver will
+    except (ValueError, sa.exc.ArgumentError):
+        raise _build_url_error() from None
     return parsed
+
+
+def _build_url_error() -> AxisError:
+    """Describe a malformed URL without the library's message, which can quote a password."""
+    return AxisError(
+        "settings.invalid",
+        source="[database] url or [audit] database_url",
+        reason="use sqlite:///FILE, or postgresql://HOST:PORT/DATABASE with libpq's options only",
+    )
 
 
 def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
@@ -132,7 +139,13 @@ def _open_postgresql(url: str, parameters: Mapping[str, str], **options: Any) ->
         if "service" not in given:  # a service file has its own
             given.update(_DEAD_SERVER_PARAMETERS | given)
 
+    def explain_invalid_options(context: sa.engine.ExceptionContext) -> None:
+        is_connecting = context.connection is None
+        if is_connecting and isinstance(context.sqlalchemy_exception, sa.exc.ProgrammingError):
+            raise _build_url_error()
+
     sa.event.listen(engine, "do_connect", add_keepalives)
+    sa.event.listen(engine, "handle_error", explain_invalid_options)
     sa.event.listen(engine, "connect", lambda *_: end_outage("PostgreSQL"))
     _install_idle_check(engine)
     _set_session_parameters(engine, {**_DEAD_CLIENT_PARAMETERS, **parameters})

@@ -49,6 +49,7 @@ def test_check_refuses_invalid_settings(tmp_path: Path, text: str) -> None:
         "postgresql://axis:secret/axis",
         "postgresql://127.0.0.1:/axis",
         "postgresql:///axis?host=127.0.0.1&port=port",
+        "postgresql://127.0.0.1../axis",
         "sqlite://axis.db",
     ],
 )
@@ -60,6 +61,13 @@ def test_a_malformed_database_url_is_explained_to_every_caller(
     assert isinstance(error, AxisError)
     assert error.code == "settings.invalid"
     assert "secret" not in str(error)
+
+
+@pytest.mark.parametrize("command", ["db upgrade", "office list"])
+@pytest.mark.parametrize("option", ["ssl=true", "connect_timeout=soon"])
+def test_an_invalid_option_in_the_database_url_is_explained(tmp_path, option, command):
+    text = f'database.url = "postgresql://axis@127.0.0.1:{REFUSING}/axis?{option}"'
+    assert run(tmp_path, text, command).exception.code == "settings.invalid"
 
 
 @pytest.mark.parametrize(
