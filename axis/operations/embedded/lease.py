@@ -93,10 +93,12 @@ class ServerLease:
         }
         spec_file = folder / "keeper.json"
         spec_file.write_text(json.dumps(spec), encoding="utf-8")
+        # -I ignores PYTHONUTF8, but the keeper must encode paths as this process does.
+        options = ["-I", "-S", f"-Xutf8={sys.flags.utf8_mode}"]
         try:
             with (folder / "keeper.log").open("ab") as output:
                 subprocess.run(
-                    [sys.executable, "-I", "-S", keeper.__file__, str(spec_file)],
+                    [sys.executable, *options, keeper.__file__, str(spec_file)],
                     stdin=reading,
                     stdout=output,
                     stderr=output,
