@@ -19,8 +19,8 @@ pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="Git is not inst
 
 #: Records its call, and then behaves as the variables say.
 CHECK = """#!/bin/sh
-echo "$(cat code) $*" >>"$CALLS"
-echo "skipped 2: a reason"
+echo "$(cat code) $*$PYTEST_ADDOPTS$TEST_SHARD" >>"$CALLS"
+echo "1 failed, 13 passed, 2 skipped in 0.50s"
 case "$*" in
 *"$HANG"*) echo $$ >"$CALLS.new" && mv "$CALLS.new" "$CALLS.pid" && exec sleep 300 ;;
 *"$FAIL"*) exit 1 ;;
@@ -63,7 +63,7 @@ class Project:
         """Return the exit code, the results of the stages that have one, and the checks' calls."""
         with self.start(*words, **variables) as process:
             rows = [line.split() for line in process.stdout][1:]
-        results = {row[0]: row[1] for row in rows if len(row) == 5 and row[1] != "-"}
+        results = {row[0]: row[1] for row in rows if len(row) == 6 and row[1] != "-"}
         return process.returncode, results, self.calls.read_text().splitlines()
 
 
@@ -110,13 +110,29 @@ def test_an_interrupted_run_continues_with_the_unfinished_stage(project, how):
         assert project.run("deploy")[0] == 3
         process.send_signal(how)
     if how == signal.SIGKILL:
+        assert project.run("deploy")[0] == 3  # the stage is still running
         os.kill(int(record.read_text()), how)
+        subprocess.run(["flock", project.checkout / "var/release/lock", "true"], check=True)
     else:
         with pytest.raises(ProcessLookupError):
             os.kill(int(record.read_text()), 0)
     assert project.run("--status")[1] == {"deploy-one": "passed", "deploy-two": "unfinished"}
     code, _, calls = project.run("deploy")
     assert (code, calls) == (0, ["first test --deploy tests/system/deploy/test_two.py"])
+
+
+def test_neither_a_variable_nor_an_uncommitted_edit_can_narrow_a_check(project):
+    calls = project.run("deploy-one", PYTEST_ADDOPTS="-kx", TEST_SHARD="1/9")[2]
+    assert calls == ["first test --deploy tests/system/deploy/test_one.py"]
+    script = project.checkout / ".ci/release"
+    script.write_text(script.read_text().replace("--depth 4", "--depth 1"))
+    assert project.run("search-all") == (3, {}, [])
+
+
+def test_the_table_counts_the_passed_and_the_skipped_tests(project):
+    with project.start("deploy-one") as process:
+        (row,) = (line.split() for line in process.stdout if line.startswith("deploy-one"))
+    assert row[-2:] == ["13", "2"]
 
 
 def test_an_unknown_stage_is_refused_before_anything_runs(project):
