@@ -18,6 +18,9 @@ need_rabbitmq() {
 }
 
 need_postgresql() {
+    id -un >/dev/null 2>&1 ||
+        give_up 3 "PostgreSQL refuses to run for the user ID $(id -u), because it has no name." \
+            "  Add it to /etc/passwd, or use another account."
     need_server postgresql PostgreSQL initdb postgresql postgresql-server postgresql@17
 }
 

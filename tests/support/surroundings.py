@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import stat
 import tempfile
 from contextlib import suppress
@@ -34,7 +35,8 @@ def _is_suitable_for_tests(folder: Path) -> bool:
     """Some tests judge disks, or write more than memory should hold. Root's use other accounts."""
     is_public = all(path.stat().st_mode & stat.S_IXOTH for path in (folder, *folder.parents))
     is_on_disk = get_file_system_type(folder) not in VOLATILE_FILE_SYSTEMS
-    return is_on_disk and (is_public or os.getuid() != 0)
+    is_plain = re.fullmatch(r"[\w./-]+", str(folder), re.ASCII)  # tests put paths in command lines
+    return bool(is_plain) and is_on_disk and (is_public or os.getuid() != 0)
 
 
 def _hide_personal_accounts() -> None:
