@@ -51,7 +51,7 @@ class Site:
     def __init__(self, root, server, amqp_url, stack):
         self.root, self.server, self.processes = root, server, {}
         self.url = f"http://127.0.0.1:{free_port()}"
-        self.env = {k: v for k, v in os.environ.items() if not k.startswith(("AXIS_", "SUDO_"))}
+        self.env = {k: v for k, v in os.environ.items() if not k.startswith("AXIS_")}
         self.env |= {"AXIS_LANG": "en", "AXIS_CONFIG": str(root / "axis.toml")}
         login = urlsplit(server.url)
         self.env |= {"PGHOST": "127.0.0.1", "PGUSER": login.username, "PGPASSWORD": login.password}
@@ -67,7 +67,7 @@ class Site:
 
     def run(self, *words, check=True, **env):
         done = subprocess.run(
-            [sys.executable, CHECKOUT / "cli.py", *map(str, words)],
+            [sys.executable, "-m", "cli", *map(str, words)],
             cwd=self.root,
             env=self.env | env,
             capture_output=True,
@@ -323,7 +323,8 @@ def verify_independently(site, go, proofs):
 
 
 @pytest.mark.parametrize("loss", ["database", "machine", "snapshot"])
-def test_no_loss_is_hidden(loss, own_postgresql, amqp_url, go):
+def test_no_loss_is_hidden(loss, own_postgresql, amqp_url, go, readable_program, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", readable_program)  # a restore acts as PostgreSQL's account
     with ExitStack() as stack:
         root = Path(tempfile.mkdtemp(prefix="axis-drill-"))
         root.chmod(0o755)
