@@ -50,7 +50,11 @@ public static class BadDays
         var isRepaired = !recovery.IsStopped && !recovery.Gaps[0].IsRepaired && (await client.RecoveryAsync()).Gaps[0].IsRepaired;
         Console.WriteLine($"gap {recovery.Gaps[0].Log} {recovery.Missing.Length}{(isRepaired ? " repaired" : "")}");
         Console.WriteLine($"left {(await client.ResumeAsync()).Count}");
+        _exit(0); // Mono can crash when it aborts its pool's threads in a normal shutdown.
     }
+
+    [System.Runtime.InteropServices.DllImport("libc")]
+    private static extern void _exit(int status);
 
     private static async Task Code(Func<Task> call)
     {
