@@ -204,6 +204,7 @@ def test_the_proxys_log_holds_no_searched_names() -> None:
     assert len(logged) == len(re.findall(r"^server \{$", text, re.MULTILINE)) == 2
 
 
+@pytest.mark.root  # the check binds the ports 80 and 443
 def test_nginx_reads_the_proxys_settings(tmp_path: Path) -> None:
     if shutil.which("nginx") is None or shutil.which("openssl") is None:
         pytest.skip("nginx is not installed")
