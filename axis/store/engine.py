@@ -68,6 +68,8 @@ def parse_database_url(url: str) -> sa.URL:
             parsed.host.encode("idna")  # as the resolver will
     except (ValueError, sa.exc.ArgumentError):
         raise _build_url_error() from None
+    if not 0 <= (parsed.port or 0) <= 65535:
+        raise _build_url_error()
     return parsed
 
 

@@ -48,6 +48,7 @@ def test_check_refuses_invalid_settings(tmp_path: Path, text: str) -> None:
         "postgresql://127.0.0.1:port/axis",
         "postgresql://axis:secret/axis",
         "postgresql://127.0.0.1:/axis",
+        "postgresql://127.0.0.1:99999/axis",
         "postgresql:///axis?host=127.0.0.1&port=port",
         "postgresql://127.0.0.1../axis",
         "sqlite://axis.db",
