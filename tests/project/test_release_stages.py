@@ -21,7 +21,10 @@ pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="Git is not inst
 CHECK = """#!/bin/sh
 echo "$(cat code) $*$PYTEST_ADDOPTS$TEST_SHARD" >>"$CALLS"
 echo "1 failed, 13 passed, 2 skipped in 0.50s"
+echo "$SKIPS"
 case "$*" in
+*"$LINGER"*) (trap 'sleep 0.5; rm "$CALLS.pid"; exit' TERM
+    touch "$CALLS.pid"; while :; do sleep 0.1; done) ;;
 *"$HANG"*) echo $$ >"$CALLS.new" && mv "$CALLS.new" "$CALLS.pid" && exec sleep 300 ;;
 *"$FAIL"*) exit 1 ;;
 esac
@@ -41,7 +44,7 @@ class Project:
             (self.checkout / "tests/system/deploy" / name).touch()
         (self.checkout / ".gitignore").write_text("/var/\n")
         self.variables = {"PATH": f"{folder}/bin:{os.environ['PATH']}", "CALLS": str(self.calls)}
-        self.variables |= {"HANG": "nothing", "FAIL": "nothing"}
+        self.variables |= dict.fromkeys(["HANG", "FAIL", "LINGER"], "nothing")
         self.git("init")
         self.commit("first")
 
@@ -57,7 +60,14 @@ class Project:
     def start(self, *words, **variables):
         self.calls.write_text("")
         words = [self.checkout / ".ci/release", *words]
-        return subprocess.Popen(words, env=self.variables | variables, stdout=-1, text=True)
+        return subprocess.Popen(
+            words,
+            env=self.variables | variables,
+            stdout=subprocess.PIPE,
+            text=True,
+            # Under nohup, the script would inherit an ignored SIGHUP, which it cannot trap.
+            preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL),  # noqa: PLW1509
+        )
 
     def run(self, *words, **variables):
         """Return the exit code, the results of the stages that have one, and the checks' calls."""
@@ -121,11 +131,25 @@ def test_an_interrupted_run_continues_with_the_unfinished_stage(project, how):
     assert (code, calls) == (0, ["first test --deploy tests/system/deploy/test_two.py"])
 
 
+def test_an_interrupted_run_waits_for_all_processes_of_its_stage(project):
+    with project.start("deploy-one", LINGER="test_one") as process:
+        wait_for((running := project.calls.with_suffix(".pid")).exists)
+        process.terminate()
+    assert (process.returncode, running.exists()) == (130, False)
+
+
+def test_a_stage_that_lacked_external_data_has_not_passed(project):
+    line = "skipped 5: needs the external test data data/pkits; see tests/external-data.md"
+    assert project.run("deploy-one", SKIPS=line)[:2] == (1, {"deploy-one": "partial"})
+    assert project.run("deploy-one")[:2] == (0, {"deploy-one": "passed"})
+
+
 def test_neither_a_variable_nor_an_uncommitted_edit_can_narrow_a_check(project):
     calls = project.run("deploy-one", PYTEST_ADDOPTS="-kx", TEST_SHARD="1/9")[2]
     assert calls == ["first test --deploy tests/system/deploy/test_one.py"]
     script = project.checkout / ".ci/release"
     script.write_text(script.read_text().replace("--depth 4", "--depth 1"))
+    project.git("update-index", "--assume-unchanged", ".ci/release")
     assert project.run("search-all") == (3, {}, [])
 
 
