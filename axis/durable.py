@@ -7,6 +7,7 @@ import re
 import secrets
 import shutil
 import stat
+import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -83,6 +84,16 @@ def open_temporary_folder(parent: Path, *, mode: int = 0o700) -> Iterator[Path]:
             yield folder
         finally:
             shutil.rmtree(folder, ignore_errors=True)
+
+
+def choose_temporary_parent(output: object) -> Path:
+    """Return the folder of an output path, or the system's temporary folder if it has none to use.
+
+    The system's folder is the second choice because it may be small or in memory.
+    """
+    if isinstance(output, str | Path) and os.access(Path(output).parent, os.W_OK):
+        return Path(output).parent
+    return Path(tempfile.gettempdir())
 
 
 def remove_abandoned_files(folder: Path) -> None:

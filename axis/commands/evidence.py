@@ -55,11 +55,13 @@ def make(session: CommandSession, document: str, out: Path) -> None:
     import tempfile
     from datetime import UTC, datetime
 
+    from axis.durable import choose_temporary_parent
     from axis.services.audit.evidence.create import load_evidence_history, write_evidence_file
 
     engine, settings = session.engine, session.settings
     history = load_evidence_history(engine, document)
-    with tempfile.TemporaryFile() as file:  # a failure leaves an existing output file unchanged
+    # A failure leaves an existing output file unchanged.
+    with tempfile.TemporaryFile(dir=choose_temporary_parent(out)) as file:
         unsigned = write_evidence_file(engine, settings, history, file, at=datetime.now(UTC))
         size = file.tell()
         file.seek(0)

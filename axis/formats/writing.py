@@ -12,19 +12,17 @@ import csv
 import io
 import math
 import re
-import tempfile
 import textwrap
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timedelta
 from functools import lru_cache
 from itertools import chain, islice
-from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any, Final, Protocol
+from typing import IO, TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 import msgspec
 
-from axis.durable import open_temporary_folder
+from axis.durable import choose_temporary_parent, open_temporary_folder
 from axis.formats.sanitizing import escape_nonprintable
 
 if TYPE_CHECKING:
@@ -44,6 +42,9 @@ _MAX_WRAPPED_CHARS: Final = 4000  #: they fill a row of that height
 #: Figures that show a problem are red, and also bold for printing in black and white.
 PROBLEM_COLOUR: Final = "#B3261E"
 PROBLEM_CELL: Final = {"bold": True, "font_color": PROBLEM_COLOUR}
+#: The number format for each type of value, and the suffix that shows a :class:`MarkedCell`.
+NUMBER_FORMATS: Final = {int: "#,##0", datetime: "dd/mm/yyyy hh:mm:ss", timedelta: "[h]:mm:ss"}
+MARK_FORMAT: Final = '" *"'
 _WRAPPED_CELL: Final = {"text_wrap": True, "valign": "top", "border": 1, "border_color": "#BFBFBF"}
 
 #: Leading apostrophes match too, so that reading returns exactly the written text.
@@ -51,6 +52,12 @@ _FORMULA: Final = re.compile(r"'*[=+\-@\t\r\n＝＋－＠]")
 _FORMULA_LOOKAHEAD: Final = r"(?=['\"]*[=+\-@\t＝＋－＠])"
 _UNESCAPED_FORMULA: Final = re.compile(f"([;\r\n]){_FORMULA_LOOKAHEAD}")
 _ESCAPED_FORMULA: Final = re.compile(f"([;\r\n])'{_FORMULA_LOOKAHEAD}")
+
+
+class MarkedCell(NamedTuple):
+    """A value that a sheet shows with an asterisk, and still sorts and filters as it is."""
+
+    value: object
 
 
 class _TextWriter(Protocol):
@@ -62,12 +69,14 @@ def write_csv(
 ) -> None:
     """Write rows as CSV, with None as an empty cell."""
     line = io.StringIO(newline="")
-    writer = csv.writer(line)  # quotes a CR only if it is in its own line terminator
+    # The writer quotes a CR only if it is in its own line terminator.
+    writer = csv.writer(file if line_end == "\r\n" else line)
     for row in rows:
-        writer.writerow([_escape_csv_cell(cell) if isinstance(cell, str) else cell for cell in row])
-        file.write(line.getvalue().removesuffix("\r\n") + line_end)
-        line.seek(0)
-        line.truncate()
+        writer.writerow([_escape_csv_cell(c) if isinstance(c, str) and c else c for c in row])
+        if line.tell():
+            file.write(line.getvalue().removesuffix("\r\n") + line_end)
+            line.seek(0)
+            line.truncate()
 
 
 def write_records(
@@ -116,13 +125,18 @@ def _to_json_value(value: object) -> object:
 def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> Iterator[Workbook]:
     """Yield a new workbook and write it to ``file`` on exit.
 
-    Rows must be written in order.
+    Rows must be written in order. With ``constant_memory``, they wait in a temporary folder
+    beside the file.
+
+    Raises:
+        OSError: the file or that folder cannot be written.
     """
     import xlsxwriter
 
     options: dict[str, Any] = {
         "in_memory": not constant_memory,
         "constant_memory": constant_memory,
+        "use_zip64": True,
         "strings_to_formulas": False,
         "strings_to_urls": False,
         "strings_to_numbers": False,
@@ -130,6 +144,11 @@ def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> 
     }
 
     class TextSafeWorksheet(xlsxwriter.worksheet.Worksheet):  # type: ignore[misc]
+        # Most texts are repeated in nearby rows.
+        _escape_control_characters = staticmethod(
+            lru_cache(256)(xlsxwriter.worksheet.Worksheet._escape_control_characters)  # noqa: SLF001
+        )
+
         def _write_string(self, row: int, col: int, string: str, cell_format: Any = None) -> Any:
             # XlsxWriter copies a text of the form <r>…</r> into the file as XML, without escaping.
             looks_rich = string.startswith("<r>") and string.endswith("</r>")
@@ -143,12 +162,19 @@ def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> 
 
     with ExitStack() as stack:
         if constant_memory:
-            options["tmpdir"] = stack.enter_context(
-                open_temporary_folder(Path(tempfile.gettempdir()))
-            )
-        book = stack.enter_context(xlsxwriter.Workbook(file, options))
+            parent = choose_temporary_parent(getattr(file, "name", file))
+            options["tmpdir"] = stack.enter_context(open_temporary_folder(parent))
+        book = xlsxwriter.Workbook(file, options)
         book.worksheet_class = TextSafeWorksheet
-        yield book
+        try:
+            yield book
+            book.close()
+        except xlsxwriter.exceptions.FileCreateError as error:
+            raise error.args[0] from None
+        finally:
+            for sheet in book.worksheets() if constant_memory else ():
+                with suppress(OSError):
+                    sheet._opt_close()  # noqa: SLF001  it leaves files open after an error
 
 
 def find_problem_cells(values: Sequence[object], problem_columns: Collection[int]) -> set[int]:
@@ -176,7 +202,8 @@ def write_sheet(
         book: a workbook from :func:`create_workbook`.
         name: the name of the sheet.
         headings: the column headings.
-        rows: text, numbers, naive times, durations or None for an empty cell; read only once.
+        rows: text, numbers, naive times, durations or None for an empty cell, each of which
+            may be a :class:`MarkedCell`; read only once.
         above: a title and remarks to put above the table, followed by an empty row.
         fixed: the number of frozen columns.
         has_total: whether the last row is a total, which filters exclude.
@@ -190,11 +217,19 @@ def write_sheet(
     right = book.add_format(
         {**cell, "bold": True, "text_wrap": True, "valign": "top", "align": "right"}
     )
-    number = book.add_format({**cell, "num_format": "#,##0"})
     problem = book.add_format({**cell, "num_format": "#,##0", **PROBLEM_CELL})
-    plain = book.add_format(cell) if wraps else None
-    time = book.add_format({**cell, "num_format": "dd/mm/yyyy hh:mm:ss", "align": "center"})
-    duration = book.add_format({**cell, "num_format": "[h]:mm:ss", "align": "center"})
+    usual, marked = (
+        {
+            kind: book.add_format(
+                {**cell, "num_format": code + suffix} | ({} if kind is int else {"align": "center"})
+            )
+            for kind, code in NUMBER_FORMATS.items()
+        }
+        for suffix in ("", MARK_FORMAT)
+    )
+    usual[str] = book.add_format(cell) if wraps else None
+    usual[int] = usual[int] if has_total or wraps else None
+    marked[str] = book.add_format({**cell, "num_format": f"@{MARK_FORMAT}"})
     sheet = book.add_worksheet(name)
     for place, text in enumerate(above):
         title = book.add_format({"bold": True, "font_size": 14}) if place == 0 else None
@@ -216,19 +251,23 @@ def write_sheet(
         if wraps:  # LibreOffice does not fit the height of these rows
             sheet.set_row(last, _compute_row_height(row, widths))
         problems = find_problem_cells(row, problem_columns)
-        for place, value in enumerate(row):
-            if place in problems:
-                sheet.write_number(last, place, value, problem)
+        for place, given in enumerate(row):
+            value, styles = (given.value, marked) if type(given) is MarkedCell else (given, usual)
+            if value is None or value == "":
+                if wraps:
+                    sheet.write_blank(last, place, None, usual[str])
+            elif isinstance(value, str):
+                sheet.write_string(last, place, str(value), styles[str])
             elif isinstance(value, int | float) and not isinstance(value, bool):
-                sheet.write_number(last, place, value, number if has_total or wraps else None)
+                sheet.write_number(
+                    last, place, value, problem if place in problems else styles[int]
+                )
             elif isinstance(value, datetime):
-                sheet.write_datetime(last, place, value, time)
+                sheet.write_datetime(last, place, value, styles[datetime])
             elif isinstance(value, timedelta):
-                sheet.write_number(last, place, value / timedelta(days=1), duration)
-            elif value is not None and value != "":
-                sheet.write_string(last, place, str(value), plain)
-            elif wraps:
-                sheet.write_blank(last, place, None, plain)
+                sheet.write_number(last, place, value / timedelta(days=1), styles[timedelta])
+            else:
+                sheet.write_string(last, place, str(value), styles[str])
     sheet.freeze_panes(top + 1, fixed)
     sheet.autofilter(top, 0, max(top, last - has_total), len(headings) - 1)
     sheet.repeat_rows(top)
@@ -247,9 +286,10 @@ def write_sheet(
 
 def _compute_row_height(row: Sequence[object], widths: Sequence[int]) -> int:
     """Return the height in points that the wrapped texts of a row need."""
+    values = [f"{each.value} *" if type(each) is MarkedCell else each for each in row]
     lines = [
         _count_lines(value[:_MAX_WRAPPED_CHARS], width - 2)
-        for value, width in zip(row, widths, strict=True)
+        for value, width in zip(values, widths, strict=True)
         if isinstance(value, str) and len(value) > width - 2
     ]
     return min(_LINE_HEIGHT_PT * max([1, *lines]), MAX_ROW_HEIGHT_PT)
