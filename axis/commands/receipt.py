@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -22,6 +23,9 @@ from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 from axis.formats.bounded import read_file, read_package
+
+if TYPE_CHECKING:
+    from axis.ledger.receipt import VerifiedReceipt
 
 
 @click.command
@@ -95,7 +99,7 @@ def get(session: CommandSession, document: str, office: str, folder: Path, as_js
 @click.option(
     "--body",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Also verify that the receipts refer to this package file.",
+    help="Say which receipts refer to this package file, and fail if none does.",
 )
 @json_option
 @click.pass_context
@@ -110,7 +114,8 @@ def verify(
 ) -> None:
     """Verify proof files offline.
 
-    Verification does not require the axis, its database or a network connection.
+    Verification does not require the axis, its database or a network connection. A document's
+    statuses, updates and recalls are packages of their own, whose receipts are valid too.
 
     \b
     Examples:
@@ -135,39 +140,55 @@ def verify(
         except AxisError as error:
             verified[file] = error
     together = [result for result in verified.values() if isinstance(result, VerifiedReceipt)]
-    failed = False
+    unrelated = set()  # the valid receipts that are about another package
     for file, result in verified.items():
         try:
-            if isinstance(result, AxisError):
-                raise result
-            if package is not None:
+            if package is not None and isinstance(result, VerifiedReceipt):
                 verify_receipt_body(result, package, together)
-        except AxisError as error:
-            failed = True
-            if as_json:
-                print_json_object({"file": str(file), "valid": False, "code": error.code})
-            else:
-                print_result("NOT VALID: {file}", file=file)
-                print_refusal(error.refusal, context.obj.lang)
-            continue
-        row = {
-            "file": str(file),
-            "valid": True,
-            "event": result.leaf.event,
-            "time": result.leaf.time,
-            "index": result.index,
-            "origin": result.signed.checkpoint.origin,
-            "size": result.signed.checkpoint.size,
-            "cosigners": [cosigner.key.name for cosigner in result.signed.cosigners],
-            "values": dict(result.values),
-        }
-        if as_json:
-            print_json_object(row)
+        except AxisError:
+            unrelated.add(file)
+    is_body_unknown = len(unrelated) == len(together) > 0
+    for file, result in verified.items():
+        if as_json and (isinstance(result, AxisError) or is_body_unknown):
+            code = result.code if isinstance(result, AxisError) else "ledger.body-mismatch"
+            print_json_object({"file": str(file), "valid": False, "code": code})
+        elif isinstance(result, AxisError):
+            print_result("NOT VALID: {file}", file=file)
+            print_refusal(result.refusal, context.obj.lang)
+        elif as_json:
+            match = {"matches_body": file not in unrelated} if body else {}
+            print_json_object({"file": str(file), "valid": True} | _build_row(result) | match)
         else:
-            print_result("valid: {file}", file=file)
-            for name in ("event", "time", "index", "origin"):
-                print_line(f"  {translate(name)}: {row[name]}")
-            for name, value in result.values.items():
-                print_line(f"  {translate(name)}: {value}")
-    if failed:
+            _print_receipt(file, result, file in unrelated, is_body_unknown)
+    if is_body_unknown:
+        print_refusal(AxisError("ledger.body-unknown", file=str(body)).refusal, context.obj.lang)
+    if is_body_unknown or len(together) < len(verified):
         context.exit(1)
+
+
+def _build_row(receipt: VerifiedReceipt) -> dict[str, object]:
+    return {
+        "event": receipt.leaf.event,
+        "time": receipt.leaf.time,
+        "index": receipt.index,
+        "origin": receipt.signed.checkpoint.origin,
+        "size": receipt.signed.checkpoint.size,
+        "cosigners": [cosigner.key.name for cosigner in receipt.signed.cosigners],
+        "values": dict(receipt.values),
+    }
+
+
+def _print_receipt(
+    file: Path, receipt: VerifiedReceipt, is_unrelated: bool, is_body_unknown: bool
+) -> None:
+    if is_body_unknown:
+        print_result("valid, but without the digest of this package: {file}", file=file)
+    elif is_unrelated:
+        print_result("valid, for another package: {file}", file=file)
+    else:
+        print_result("valid: {file}", file=file)
+    row = _build_row(receipt)
+    for name in ("event", "time", "index", "origin"):
+        print_line(f"  {translate(name)}: {row[name]}")
+    for name, value in receipt.values.items():
+        print_line(f"  {translate(name)}: {value}")
