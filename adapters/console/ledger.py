@@ -22,7 +22,7 @@ from axis.services.ledger.log_tiles import open_log_tiles
 from axis.services.ledger.signing import get_log_origin, load_ledger_key
 from axis.services.ledger.status import get_ledger_status
 
-#: The largest log that can safely be packed within ``MAX_PREPARATION_S``.
+#: The largest copy that can safely be packed within ``MAX_PREPARATION_S``.
 MAX_COPY_ENTRIES: Final = 2_000_000
 
 
@@ -57,11 +57,13 @@ def download_verifier_key(visit: ConsoleRequest) -> ConsoleResponse:
 
 
 def download_copy(visit: ConsoleRequest) -> FileDownload:
-    """Return a log as the ZIP file that ``axis ledger export`` writes."""
+    """Return one log or all logs as the ZIP file that ``axis ledger export`` writes."""
     engine, settings = visit.installation.engine, visit.installation.settings
-    signed = get_latest_checkpoint(engine, _get_requested_log(visit))
+    requested = _get_requested_log(visit)
+    signed = get_latest_checkpoint(engine, requested)
+    chosen = [signed] if requested else list_latest_checkpoints(engine)
     log, deadline = signed.log, time.monotonic() + MAX_PREPARATION_S
-    if signed.size > MAX_COPY_ENTRIES:
+    if sum(each.size for each in chosen) > MAX_COPY_ENTRIES:
         raise AxisError("download.ledger-too-large", log=log)
 
     def prepare(job: DownloadJob) -> Path:
@@ -70,9 +72,10 @@ def download_copy(visit: ConsoleRequest) -> FileDownload:
             if time.monotonic() > deadline:
                 raise AxisError("download.ledger-too-large", log=log)
 
-        path, source = job.folder / f"so-cai-{log}.zip", open_log_tiles(engine, settings, log)
+        path = job.folder / (f"so-cai-{log}.zip" if requested else "so-cai.zip")
+        source, *earlier = (open_log_tiles(engine, settings, each.log) for each in chosen)
         key, receipts = load_ledger_key(engine, settings, log), load_gap_receipts(engine, settings)
-        export_zip(source, path, key, receipts, log=log, progress=check_limits)
+        export_zip(source, path, key, receipts, log=log, progress=check_limits, earlier=earlier)
         return path
 
     return FileDownload(prepare=prepare, media="application/zip")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 import click
@@ -82,7 +83,7 @@ def verify_(
 
     session: CommandSession = context.obj
     if tiles is not None:
-        _verify_tiles(context, tiles, key, as_json=as_json)
+        _verify_tiles(context, tiles, log, key, as_json=as_json)
         return
     if stop := find_rollback(session.engine, session.settings):  # it explains what follows
         print_refusal(stop.refusal, session.lang)
@@ -144,7 +145,12 @@ def verify_(
     required=True,
     help="Folder or .zip file to export the ledger to.",
 )
-@log_year_option
+@click.option(
+    "--log",
+    type=int,
+    help="Number of the log, usually its year. Default: all logs for a ZIP file, and the latest "
+    "log for a folder.",
+)
 @log_source_option
 @verifier_key_option
 @json_option
@@ -164,8 +170,8 @@ def export_(
 
     \b
     Examples:
-      axis ledger export --output export/2026
-      axis ledger export --output copy.zip --log 2026
+      axis ledger export --output ledger.zip
+      axis ledger export --output export/2026 --log 2026
       axis ledger export --output mirror --source https://axis.example/ledger/2026 --key axis.vkey
     """
     from axis.services.ledger.exporting import (
@@ -173,9 +179,10 @@ def export_(
         export_tiles,
         export_zip,
         load_gap_receipts,
+        open_all_logs,
     )
     from axis.services.ledger.gaps import list_gaps
-    from axis.services.ledger.tilesource import CopiedTileFolder
+    from axis.services.ledger.tilesource import CopiedTileFolder, open_copied_logs
 
     is_zip = folder.suffix.lower() == ".zip" and not folder.is_dir()
     if folder.is_file() and not is_zip:
@@ -184,7 +191,15 @@ def export_(
     with show_progress_bar(translate("export")) as progress:
         if is_zip:
             receipts = {} if source else load_gap_receipts(session.engine, session.settings)
-            checkpoint = export_zip(opened, folder, vkey, receipts, log=log or 0, progress=progress)
+            if log:
+                logs = [opened]
+            elif source:
+                logs = list(open_copied_logs(source, session.find_proxy(source)).values())
+            else:
+                logs = open_all_logs(session.engine, session.settings)
+            checkpoint = export_zip(
+                logs[0], folder, vkey, receipts, log=log or 0, progress=progress, earlier=logs[1:]
+            )
         else:
             target = CopiedTileFolder(folder)
             checkpoint = export_tiles(opened, target, vkey, log=log or 0, progress=progress)
@@ -255,11 +270,14 @@ def watch(
         threading.Event().wait(every)
 
 
-def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_json: bool) -> None:
+def _verify_tiles(
+    context: click.Context, tiles: str, log: int | None, key: str | None, *, as_json: bool
+) -> None:
+    from axis.ledger.checkpoint import verify_checkpoint
     from axis.ledger.gap import verify_gap
     from axis.ledger.tilecheck import check_exported_tiles
     from axis.services.ledger.gaps import read_published_gap
-    from axis.services.ledger.tilesource import CopiedTileFolder, ZipTileSource
+    from axis.services.ledger.tilesource import CopiedTileFolder, ZipTileSource, open_copied_logs
 
     if key is None:
         raise click.UsageError(
@@ -268,17 +286,24 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
                 "verification key"
             )
         )
-    source, vkey, _, checkpoint = open_ledger_log(context.obj, None, tiles, key)
+    source, vkey, _, checkpoint = open_ledger_log(context.obj, log, tiles, key)
+    logs = [("", source, checkpoint)]
+    copied = {} if log else open_copied_logs(tiles, context.obj.find_proxy(tiles))
+    others = list(copied)[1:]
+    for number in others:
+        note = (other := copied[number]).read_checkpoint() or ""
+        logs.append((f"{number}/", other, verify_checkpoint(note, vkey.for_note(note)).checkpoint))
     wrong = 0
     with show_progress_bar(translate("verify")) as progress:
-        for file in check_exported_tiles(
-            source.read, checkpoint, lambda done: progress(done, checkpoint.size)
-        ):
-            wrong += 1
-            if as_json:
-                print_json_object({"path": file.path, "index": file.entry})
-            else:
-                print_line(file.path + (f" #{file.entry}" if file.entry is not None else ""))
+        for folder, each, signed in logs:
+            report = partial(lambda size, done: progress(done, size), signed.size)
+            for file in check_exported_tiles(each.read, signed, report):
+                wrong += 1
+                path = folder + file.path
+                if as_json:
+                    print_json_object({"path": path, "index": file.entry})
+                else:
+                    print_line(path + (f" #{file.entry}" if file.entry is not None else ""))
     receipts = (
         source.iter_gap_receipts() if isinstance(source, CopiedTileFolder | ZipTileSource) else ()
     )
@@ -293,6 +318,7 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
             "entries": checkpoint.size,
             "findings": wrong,
             "root": checkpoint.root.hex(),
+            **({"other_logs": others} if others else {}),
             **({"gaps": list(gaps)} if gaps else {}),
         },
         as_json=as_json,

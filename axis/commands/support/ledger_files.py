@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import re
+import unicodedata
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -80,18 +82,18 @@ def open_ledger_log(
     """
     from axis.ledger.checkpoint import verify_checkpoint
     from axis.services.ledger.log_tiles import open_log_tiles
-    from axis.services.ledger.tilesource import open_tile_source
+    from axis.services.ledger.tilesource import open_copied_logs
 
     if tiles is not None and key is None:
         raise click.UsageError(translate("--key is required to read a ledger from another source"))
     year = log or 0
+    source: TileSource
     if tiles is None:
         year = resolve_log_year(session.engine, log)
-    source: TileSource = (
-        open_tile_source(tiles, session.find_proxy(tiles))
-        if tiles is not None
-        else open_log_tiles(session.engine, session.settings, year)
-    )
+        source = open_log_tiles(session.engine, session.settings, year)
+    else:
+        logs = open_copied_logs(tiles, session.find_proxy(tiles))
+        source = logs.get(year) or next(iter(logs.values()))
     vkey = load_verifier_key(key) if key is not None else get_local_verifier_key(session, year)
     note = source.read_checkpoint()
     if note is None and tiles is not None:
@@ -121,6 +123,28 @@ def load_verifier_key(key: str) -> VerifierKey:
     from axis.ledger.note import parse_verifier_key
 
     return parse_verifier_key(_read_key_text(key))
+
+
+def load_key_or_fingerprint(key: str) -> VerifierKey | frozenset[str]:
+    """Return the verifier key in a text or a file, or else the readings of its one fingerprint.
+
+    A number beside the fingerprint can pass for a group of it, so there may be several readings.
+    The verifier pages follow the same rule in ``ledger.js``.
+
+    Raises:
+        AxisError: ``audit.no-fingerprint``: there is no key, and no fingerprint or several.
+    """
+    from axis.ledger.note import parse_verifier_key
+
+    text = _read_key_text(key)
+    if found := re.search(r"[^\s+\"'“‘(]+\+[0-9a-f]{8}\+[A-Za-z0-9+/]{44}", text):
+        return parse_verifier_key(found[0]).follow(text)
+    visible = "".join(each for each in text if unicodedata.category(each) != "Cf")
+    words = re.sub(r"[\W_]+", " ", unicodedata.normalize("NFKC", visible)).upper()
+    digits = r"\b(?:[0-9A-F] ?){63}[0-9A-F]\b"
+    if len({each.replace(" ", "") for each in re.findall(digits, words)}) != 1:
+        raise AxisError("audit.no-fingerprint")
+    return frozenset(each.replace(" ", "") for each in re.findall(f"(?=({digits}))", words))
 
 
 def load_verifier_keys(keys: str) -> list[VerifierKey]:

@@ -6,6 +6,7 @@ import re
 import sys
 import weakref
 from collections.abc import Callable, Iterator
+from copy import copy
 from pathlib import Path
 from typing import Final, Protocol
 
@@ -23,6 +24,7 @@ from axis.services.ledger.tilefolder import TileFolder, derive_partial_tile
 _TIMEOUT_S: Final = 30.0
 _TOTAL_TIMEOUT_S: Final = 300.0
 _MAX_REDIRECTS: Final = 10
+_LOG_CHECKPOINT: Final = re.compile(r"([0-9]{4})/checkpoint")
 _MAX_TILE_BYTES: Final = 256 * (65_535 + 2)
 #: Two million files hold 255 million entries. Only the files that a signed checkpoint needs are
 #: unpacked, one at a time and in memory, so their total size needs no limit.
@@ -110,11 +112,13 @@ class ZipTileSource:
 
     def __init__(self, path: Path) -> None:
         self.path, file = path, path.open("rb")
-        weakref.finalize(self, file.close)
         try:
             self._archive = BoundedZipArchive(file, _ZIP_LIMITS)
         except EnvelopeError as error:
+            file.close()
             raise AxisError("ledger.copy-damaged", path=str(path)) from error
+        weakref.finalize(self._archive, file.close)
+        self.folder = ""  #: the prefix of the log's files
         # Compress-Archive in Windows PowerShell separates folders with backslashes.
         self._files = {each.written_name.replace("\\", "/"): each for each in self._archive.entries}
 
@@ -136,8 +140,16 @@ class ZipTileSource:
         names = (name for name in self._files if re.fullmatch(r"gap-.*\.tlog-proof", name))
         return ((name, self._unpack(name) or b"") for name in sorted(names))
 
+    def open_folders(self) -> dict[int, TileSource]:
+        """Return the logs that the file has in folders, by their numbers."""
+        found: dict[int, TileSource] = {}
+        for match in filter(None, map(_LOG_CHECKPOINT.fullmatch, self._files)):
+            found[int(match[1])] = source = copy(self)
+            source.folder = f"{match[1]}/"
+        return found
+
     def _unpack(self, name: str) -> bytes | None:
-        entry = self._files.get(name)
+        entry = self._files.get(self.folder + name)
         try:
             return None if entry is None else b"".join(self._archive.unpack(entry))
         except EnvelopeError as error:
@@ -162,3 +174,18 @@ def open_tile_source(name: str, proxy: ProxySettings | str = "") -> TileSource:
         return HttpTileSource(name, proxy)
     path = Path(name)
     return ZipTileSource(path) if path.is_file() else CopiedTileFolder(path)
+
+
+def open_copied_logs(name: str, proxy: ProxySettings | str = "") -> dict[int, TileSource]:
+    """Return the logs of a ledger copy: the one at its top as 0, then the newest to the oldest.
+
+    A folder or ZIP file can have further logs in folders that are named by their numbers. The
+    result is never empty, but its only log may lack a checkpoint.
+    """
+    top = open_tile_source(name, proxy)
+    found = top.open_folders() if isinstance(top, ZipTileSource) else {}
+    if isinstance(top, CopiedTileFolder):
+        for path in top.path.glob("[0-9][0-9][0-9][0-9]/checkpoint"):
+            found[int(path.parent.name)] = CopiedTileFolder(path.parent)
+    others = dict(sorted(found.items(), reverse=True))
+    return others if others and not top.read_checkpoint() else {0: top} | others

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import msgspec
@@ -19,7 +19,7 @@ from axis.sections import ProxySettings
 from axis.services.audit.archive.layout import ARCHIVE_KIND, AuditManifest, Position
 from axis.services.audit.export_files import open_export
 from axis.services.audit.manifest import MANIFEST_FILE, ExportManifest
-from axis.services.ledger.tilesource import TileSource, open_tile_source
+from axis.services.ledger.tilesource import TileSource, open_copied_logs
 from axis.structs import prepare_struct_type
 
 
@@ -58,18 +58,19 @@ def load_references(name: str, proxy: ProxySettings | str = "") -> list[Referenc
 
 
 def _load_references(name: str, path: Path, proxy: ProxySettings | str) -> list[Reference]:
-    if not name.startswith(("http://", "https://")) and not (path / "checkpoint").is_file():
-        if not path.is_dir():
-            with path.open("rb") as file:
-                if not (head := file.read(SMALL_FILE_BYTES)).startswith(b"PK"):
-                    return parse_references(name, head)
+    if path.exists() and not path.is_dir():
+        with path.open("rb") as file:
+            if not (head := file.read(SMALL_FILE_BYTES)).startswith(b"PK"):
+                return parse_references(name, head)
+    if path.exists() and not (path / "checkpoint").is_file():
         with open_export(path) as files:
-            if "checkpoint" not in files.sizes:
+            if any(each.rpartition("/")[2] == MANIFEST_FILE for each in files.sizes):
                 found = (each.read(MANIFEST_FILE) for each in files.split(MANIFEST_FILE))
                 return [one for content in found for one in parse_references(name, content)]
-    copy = open_tile_source(name, proxy)
-    own = parse_references(name, (copy.read_checkpoint() or "").encode())[0]
-    return [Reference(name, own.checkpoint, copy)]
+    return [
+        replace(parse_references(name, (copy.read_checkpoint() or "").encode())[0], copy=copy)
+        for copy in open_copied_logs(name, proxy).values()
+    ]
 
 
 def parse_references(name: str, content: bytes) -> list[Reference]:
