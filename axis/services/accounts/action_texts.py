@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -147,9 +147,49 @@ def describe_admin_action(action: AdminAction, directory: Directory, lang: Lang)
     Offices and systems of every province are named. An action that ended with an error is
     described as an attempt.
     """
+
+    def name_office(code: str) -> str:
+        holders = directory.get_code_holders(code)
+        office = directory.find(code, action.at) or (
+            directory.get_office(holders[-1].office_id, action.at) if holders else None
+        )
+        return f"{office.name} ({code})" if office else code
+
+    def name_system(key: str) -> str:
+        system = directory.get_system(key)
+        return f"{system.name} ({key})" if system and system.name else key
+
+    return format_admin_action(action, lang, name_office, name_system)
+
+
+def format_admin_action(
+    action: AdminAction,
+    lang: Lang,
+    name_office: Callable[[str], str],
+    name_system: Callable[[str], str],
+) -> str:
+    """Return the same sentence, with functions that add a name to a code or a system's ID.
+
+    The verifier page of audit files repeats this in ``wording.js``.
+    """
+
+    def describe(name: str, value: object) -> str:
+        """Return an argument's value. A flag has no text."""
+        if isinstance(value, Mapping):
+            pairs = (f"{key} {describe('', each)}" for key, each in sorted(value.items()))
+            value = value.get("path") or list(pairs)
+        if isinstance(value, list | tuple):
+            texts = [describe(name, each) for each in value[:_MAX_VALUES]]
+            return ", ".join(texts) + (f" … ({len(value)})" if value[_MAX_VALUES:] else "")
+        text = "" if value is True else str(value)
+        if text and name.startswith(("system", "link")):
+            return name_system(text)
+        is_office = OFFICE_ARGUMENTS.fullmatch(name)
+        return re.sub(r"[\w.-]+", lambda code: name_office(code[0]), text) if is_office else text
+
     side, command = lang == "en", action.command
     values = {
-        name: _describe_value(action, directory, name, value)
+        name: describe(name, value)
         for name, value in action.arguments.items()
         if name not in _OUTPUT_OPTIONS and (name, value) != ("recorded_by", action.who)
     }
@@ -162,10 +202,8 @@ def describe_admin_action(action: AdminAction, directory: Directory, lang: Lang)
 
     text = re.sub(r"\{(\w+)\}", fill, template).strip()
     values.pop(key.partition("+")[2], None)
-    labels = {name: pair[side] for names, pair in ARGUMENT_LABELS.items() for name in names.split()}
     details = "; ".join(
-        labels.get(name, name.replace("_", " ")).lower() + (value and f": {value}")
-        for name, value in values.items()
+        get_argument_label(name, lang) + (value and f": {value}") for name, value in values.items()
     )
     parts = [f"{action.who} {('đã ', '')[side]}{text}" + (details and f" ({details})")]
     if action.failure:
@@ -180,22 +218,9 @@ def describe_admin_action(action: AdminAction, directory: Directory, lang: Lang)
     return " ".join(f"{'. '.join(parts)}.".split())
 
 
-def _describe_value(action: AdminAction, directory: Directory, name: str, value: object) -> str:
-    """Return an argument's value with the names of its offices or systems. A flag has no text."""
-
-    def name_office(match: re.Match[str]) -> str:
-        holders = directory.get_code_holders(match[0])
-        office = directory.find(match[0], action.at) or (
-            directory.get_office(holders[-1].office_id, action.at) if holders else None
-        )
-        return f"{office.name} ({match[0]})" if office else match[0]
-
-    if isinstance(value, Mapping):
-        value = value.get("path") or [f"{key} {each}" for key, each in value.items()]
-    if isinstance(value, list | tuple):
-        texts = [_describe_value(action, directory, name, each) for each in value[:_MAX_VALUES]]
-        return ", ".join(texts) + (f" … ({len(value)})" if value[_MAX_VALUES:] else "")
-    text = "" if value is True else str(value)
-    if name.startswith(("system", "link")) and (system := directory.get_system(text)):
-        return f"{system.name} ({text})" if system.name else text
-    return re.sub(r"[\w.-]+", name_office, text) if OFFICE_ARGUMENTS.fullmatch(name) else text
+def get_argument_label(name: str, lang: Lang) -> str:
+    """Return the words that introduce an argument in a sentence."""
+    labels = (
+        pair[lang == "en"] for names, pair in ARGUMENT_LABELS.items() if name in names.split()
+    )
+    return next(labels, name.replace("_", " ")).lower()
