@@ -1,6 +1,7 @@
 """A history across a New Year, a gap and a key change, and a dishonest holder of its key.
 
-The oracle and the forger share no code with the product, apart from the signer of notes.
+The oracle shares no code with the product. The forger uses it to sign notes, and to make the
+workbook and the page agree with the forged rows.
 """
 
 from __future__ import annotations
@@ -16,11 +17,12 @@ import sqlite3
 import zipfile
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import msgspec
 import time_machine
 from msgspec import structs
 
@@ -29,6 +31,9 @@ from axis.delivery.visibility import DocumentAccess
 from axis.services.accounts.access_log import record_access
 from axis.services.accounts.access_log_days import record_daily_digests
 from axis.services.accounts.admin_actions import AdminCommand, begin_admin_action
+from axis.services.audit.archive.layout import AuditManifest, ProofLimits, iter_table_rows
+from axis.services.audit.archive.page import render_verifier_page
+from axis.services.audit.archive.workbook import list_sheets, write_workbook
 from axis.services.ledger.rotation import find_retiring_key, rotate_ledger_key
 from axis.services.ledger.signing import load_current_signer
 from axis.trust.roles import AdminRole
@@ -224,7 +229,7 @@ class Forgery:
         names = ("steps", "documents", "changes", "access")
         self.tables = {name: read_table(source, name) for name in names}
         self.columns = {name: list(rows[0]) for name, rows in self.tables.items() if rows}
-        self.counts_again = True
+        self.counts_again = self.rewrites_workbook = self.rewrites_page = True
 
     def find(self, table: str, **cells: str) -> dict[str, str]:
         """Return the middle one of the rows with some cells."""
@@ -276,6 +281,42 @@ class Forgery:
         )
         self.manifest["next_start"] = min(self.manifest["next_start"], [log, len(hashes)])
 
+    def edit_workbook(self, edit: Callable[[dict[str, str]], object]) -> None:
+        """Let ``edit`` change the XML parts of the workbook."""
+        with zipfile.ZipFile(io.BytesIO(self.files["audit.xlsx"])) as book:
+            parts = {name: book.read(name).decode() for name in book.namelist()}
+        edit(parts)
+        self.files["audit.xlsx"] = pack(io.BytesIO(), parts).getvalue()
+        self.rewrites_workbook = False
+
+    def append_entry(self, event: str, at: str, **facts: object) -> None:
+        """Append an entry to the ledger, and cite it."""
+        last = [each for each in self.lines if "path" not in each][-1]
+        entry = json.dumps({"event": f"urn:axis:event:{event}", "time": at, "facts": facts})
+        place = {"log": last["log"], "index": last["index"] + 1}
+        self.lines.append(place | {"hash": _encode(_hash(b"\0", entry.encode()))})
+        self.lines.append(place | {"entry": entry, "open": {}, "path": []})
+        self.rebuild(lambda lines: None)
+
+    def _rewrite_readable_files(self) -> None:
+        manifest = msgspec.convert(self.manifest, AuditManifest)
+        if self.rewrites_page:
+            self.files["index.html"] = render_verifier_page(manifest)
+        entries = [json.loads(line["entry"]) | line for line in self.lines if "entry" in line]
+        cited = [each for each in entries if "path" in each and "Handover" in each["event"]]
+        days = {each.get("facts", {}).get("day") for each in entries} - {None}
+        limits = ProofLimits(
+            {each["open"]["delivery"][1] for each in cited},
+            set(filter(manifest.has_whole_day, days)),
+        )
+
+        def read_rows(table):
+            return iter_table_rows(io.BytesIO(self.files[f"{table}-00000.csv"]), table)
+
+        if self.rewrites_workbook:
+            write_workbook(book := io.BytesIO(), list_sheets(manifest, read_rows, limits, "en"))
+            self.files["audit.xlsx"] = book.getvalue()
+
     def save(self, name: str) -> Path:
         files, tables = self.files, self.tables
         files["proofs.jsonl"] = b"".join(json.dumps(line).encode() + b"\n" for line in self.lines)
@@ -286,6 +327,8 @@ class Forgery:
             files[f"{table}-00000.csv"] = text.getvalue().encode("utf-8-sig")
         if self.counts_again:
             self.manifest["totals"] = count_totals(tables)
+        with suppress(ValueError):  # a forged time may not be a time
+            self._rewrite_readable_files()
         signed = (name for name in files if not name.startswith("manifest."))
         self.manifest["files"] = {name: _hash(files[name]).hex() for name in signed}
         files["manifest.json"] = json.dumps(self.manifest).encode()

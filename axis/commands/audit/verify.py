@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -12,6 +11,7 @@ import click
 
 from axis.commands.support.language import get_current_language, translate
 from axis.commands.support.ledger_files import (
+    load_key_or_fingerprint,
     load_verifier_key,
     load_verifier_keys,
     print_gap,
@@ -20,12 +20,16 @@ from axis.commands.support.ledger_files import (
     witness_option,
 )
 from axis.commands.support.output import json_option, print_json_object, print_paragraph
+from axis.errors import AxisError
 from axis.formats.bounded import read_file
+from axis.formats.spelling import capitalize_first
 
 if TYPE_CHECKING:
     from axis.bilingual import BilingualText
-    from axis.services.audit.archive.verdict import AuditVerdict
+    from axis.services.audit.archive.answers import Answer, AuditVerdict
     from axis.services.audit.export_files import ExportFiles
+
+_SIGNS = {"yes": "✓", "no": "✗", "not-checked": "-"}
 
 
 @click.command
@@ -64,25 +68,27 @@ def verify(
 ) -> None:
     """Verify audit files or exported folders offline.
 
-    Each row of an audit file is checked against the signed ledger. The verdict names the period,
-    the filters and what is only the operator's statement. Several files are verified as a series.
+    The rows and the workbook of an audit file are compared with the signed ledger. The verdict says
+    whether the rows are unchanged, whether the period is complete, and whether anything independent
+    confirms it. Several files are verified as a series.
 
-    Only what you got elsewhere shows that the holder of the key has not rebuilt the ledger. The
-    exit code is 1 if a check fails, and 3 if a comparison cannot be completed.
+    Only a ledger copy shows that the period is complete. The exit code is 1 if a check fails, and 3
+    if one cannot be completed. Exit code 0 does not mean that every answer is yes.
 
     \b
     Examples:
-      axis audit verify 2026-q4.zip --key axis.vkey --with ledger-2026.zip
+      axis audit verify 2026-q4.zip --key axis.vkey --with ledger.zip
       axis audit verify 2026-11.zip 2026-12.zip --key axis.vkey --json
     """
+    from axis.services.audit.archive.answers import answer_failure
     from axis.services.audit.archive.references import load_references
     from axis.services.audit.archive.verdict import is_audit_file, judge_series
     from axis.services.audit.export_files import open_export
     from axis.services.audit.manifest import MANIFEST_FILE
+    from axis.services.audit.texts import say
     from axis.trust.certificates import parse_certificates
 
-    digits = re.sub(r"[\s:-]", "", key).upper()
-    trusted = digits if re.fullmatch("[0-9A-F]{64}", digits) else load_verifier_key(key)
+    trusted = load_key_or_fingerprint(key)
     find_proxy = context.obj.find_proxy
     references = [each for name in others for each in load_references(name, find_proxy(name))]
     roots = parse_certificates(read_file(tsa_roots), source=str(tsa_roots)) if tsa_roots else ()
@@ -92,7 +98,7 @@ def verify(
         found = [one for each in opened for one in each.split(MANIFEST_FILE)]
         series = list(filter(is_audit_file, found))
         exports = [each for each in found if each not in series]
-        if exports and (others or witnesses or tsa_roots or isinstance(trusted, str)):
+        if exports and (others or witnesses or tsa_roots or isinstance(trusted, frozenset)):
             raise click.UsageError(
                 translate(
                     "an exported folder has no proofs, so only --key with a verifier key applies; "
@@ -101,10 +107,16 @@ def verify(
             )
         for files in exports:
             _verify_folder(files, key, as_json=as_json)
-        with show_progress_bar(translate("verify"), is_hidden=not series) as progress:
-            verdicts = judge_series(
-                series, trusted, references, witnesses=keys, tsa_roots=roots, progress=progress
-            )
+        try:
+            with show_progress_bar(translate("verify"), is_hidden=not series) as progress:
+                verdicts = judge_series(
+                    series, trusted, references, witnesses=keys, tsa_roots=roots, progress=progress
+                )
+        except AxisError as error:
+            if (answers := answer_failure(error)) and not as_json:
+                _print_lines("✗ ", [say("invalid")])
+                _print_answers(answers)
+            raise
     for verdict in verdicts:
         _print_verdict(verdict, as_json=as_json)
     context.exit(3 if any(verdict.doubts for verdict in verdicts) else 0)
@@ -128,17 +140,23 @@ def _verify_folder(files: ExportFiles, key: str, *, as_json: bool) -> None:
 
 
 def _print_verdict(verdict: AuditVerdict, *, as_json: bool) -> None:
+    from axis.services.audit.archive.layout import STATED_TOTALS
     from axis.services.audit.texts import TEXTS, say
 
     manifest, origin = verdict.manifest, verdict.manifest.logs[-1].checkpoint.origin
-    omissions = [line for line in manifest.list_omissions() if line not in verdict.doubts]
+    answers, limits = verdict.answers, verdict.list_limits()
     if as_json:
+        unproven = [each.reason for each in answers.values() if each.value != "yes"]
         print_json_object(
             {
                 "good": not verdict.doubts,
                 "rows": manifest.totals.get("steps", 0),
                 "origin": origin,
                 "file": verdict.name,
+                "answers": {
+                    question: {"answer": value, "reason": _pick([reason])[0]}
+                    for question, (value, reason) in answers.items()
+                },
                 "verdict": verdict.state,
                 "confirmed_rows": verdict.confirmed_rows,
                 "complete": verdict.is_complete,
@@ -146,23 +164,30 @@ def _print_verdict(verdict: AuditVerdict, *, as_json: bool) -> None:
                 "selection": _pick(manifest.describe()),
                 "filters": manifest.filters,
                 "totals": manifest.totals,
-                "proven": _pick(verdict.proven),
-                "unproven": _pick([*verdict.doubts, *omissions, *verdict.unproven]),
+                "proven": _pick([each.reason for each in answers.values() if each.value == "yes"]),
+                "unproven": _pick([*unproven, *limits]),
             }
         )
         return
-    _print_lines(f"{'!' if verdict.doubts else '✓'} {verdict.name}: ", [say(verdict.state)])
-    _print_lines("  ", [*manifest.describe(), say("key", key=verdict.fingerprint)])
-    _print_lines("! ", [*verdict.doubts, *omissions])
+    sign = "✓" if verdict.headline.startswith("passed") else "!"
+    _print_lines(f"{sign} {verdict.name}: ", [say(verdict.headline)])
+    _print_answers(answers)
+    _print_lines("  ", [*manifest.describe(), say("key", key=verdict.fingerprint), say("limits")])
+    _print_lines("  - ", limits)
     click.echo()
-    for total in (each for each in TEXTS if each.startswith("total:")):
-        count = manifest.totals.get(total.removeprefix("total:"), 0)
-        _print_lines(f"{count:>9}  ", [say(total)] * bool(count or total == "total:steps"))
-    click.echo("\n" + translate("Proven:"))
-    _print_lines("- ", verdict.proven)
-    click.echo("\n" + translate("Not proven:"))
-    _print_lines("- ", verdict.unproven)
+    for name in (each.removeprefix("total:") for each in TEXTS if each.startswith("total:")):
+        if (count := manifest.totals.get(name, 0)) or name == "steps":
+            label = _pick([say(f"total:{name}")])[0]
+            print_paragraph(f"{count:>9}  {label}{' *' * (name in STATED_TOTALS)}")
     click.echo()
+
+
+def _print_answers(answers: Mapping[str, Answer]) -> None:
+    from axis.services.audit.texts import say
+
+    for name, (value, reason) in answers.items():
+        question, answer, text = _pick([say(f"question:{name}"), say(value), reason])
+        print_paragraph(f"  {_SIGNS[value]} {question} {answer}. {capitalize_first(text)}")
 
 
 def _pick(lines: Sequence[BilingualText]) -> list[str]:

@@ -128,9 +128,15 @@ _REASON_LABELS: Final[Mapping[str, BilingualText]] = {
         en="the recipient has registered the document", vi="nơi nhận đã vào sổ văn bản đến"
     ),
 }
-_LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, BilingualText]]] = {
+LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, BilingualText]]] = {
     "event": {get_event_name(event): pair for event, pair in EVENT_LABELS.items()},
     "state": {state.value: pair for state, pair in DELIVERY_STATE_LABELS.items()},
+    "refusal": {  # the state of a refused package
+        "refused": EVENT_LABELS[LedgerEvent.SUBMISSION_REJECTION],
+        "resubmitted": BilingualText(
+            en="refused, and submitted again", vi="bị từ chối, sau đó được gửi lại"
+        ),
+    },
     "status": BUSINESS_STATUS_LABELS,
     "reason": _REASON_LABELS,
     "weak": WEAKNESS_LABELS,
@@ -144,7 +150,7 @@ def describe_value(column: str, value: str | None, lang: Lang) -> str | None:
         return None
     if column == "reason" and value not in _REASON_LABELS:
         return describe_reason(value, lang)
-    labels = _load_type_labels() if column == "kind" else _LABELS_BY_COLUMN[column]
+    labels = _load_type_labels() if column == "kind" else LABELS_BY_COLUMN[column]
     return labels.get(value, untranslated(value)).in_language(lang)
 
 

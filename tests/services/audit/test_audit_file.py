@@ -150,7 +150,7 @@ def test_a_series_has_every_entry_once_and_marks_the_late_ones(history):
     assert [each["file"] for each in verdicts] == [str(first), str(second), str(third)]
     copies = [word for copy in history.copy_ledger("copy") for word in ("--with", copy)]
     assert verify(history, first, second, third, *copies).exit_code == 0
-    assert verify(history, first, *copies).exception.code == "audit.rows-missing"
+    assert judge(history, first, *copies)["answers"]["complete"]["answer"] == "no"
     assert judge(history, first, second)["verdict"] == "unconfirmed"
     done = history.run(
         "audit", "export", history.folder / "4.zip", "--after", third, "--office", H41, *WHY

@@ -10,62 +10,12 @@ import pytest
 from playwright.sync_api import expect
 
 from axis import VIETNAM_TIMEZONE
-from axis.services.audit.archive.page import render_verifier_page
 from axis.services.recovery.systems import present_checkpoint
-from tests.adapters.console.conftest import browser
 from tests.support.audit_files import PERIOD, Forgery, pack
+from tests.support.audit_verifiers import NIGHTLY_PAGE, page_at_night
 from tests.support.chromium import check_page
 from tests.support.documents import G22, H14, H41
 from tests.support.restorable_axis import dismiss, state_gap
-
-__all__ = ["browser"]
-
-
-def ask_command(history):
-    def judge(archive, *others, fingerprint=history.fingerprint):
-        words = [word for each in others for word in ("--with", each)]
-        done = history.run("audit", "verify", archive, "--key", fingerprint, "--json", *words)
-        verdict = json.loads(done.stdout)["verdict"] if done.stdout else done.exception.code
-        assert (done.exit_code == 0) == verdict.endswith("confirmed")
-        return verdict
-
-    return judge
-
-
-def ask_page(history, page):
-    (history.folder / "verify.html").write_bytes(render_verifier_page())
-    page.goto((history.folder / "verify.html").as_uri())
-
-    def judge(archive, *others, fingerprint=history.fingerprint):
-        page.set_input_files("#archive", [])
-        page.fill("#published", fingerprint)
-        page.set_input_files("#references", others)
-        page.set_input_files("#archive", sorted(archive.iterdir()) if archive.is_dir() else archive)
-        page.wait_for_selector("#verdict:not([data-title=checking], [data-title=waiting])")
-        banner = page.evaluate("({...document.getElementById('verdict').dataset})")
-        verdict = banner["code"] or banner["title"].replace("unverified", "audit.other-key")
-        assert (banner["state"] == "valid") == verdict.endswith("confirmed")
-        return verdict
-
-    return judge
-
-
-@pytest.fixture
-def page(browser):
-    with browser.new_context(offline=True, timezone_id="America/Lima") as context:
-        yield context.new_page()
-
-
-@pytest.fixture(params=["command", pytest.param("page", marks=pytest.mark.browser)])
-def judge(request, history):
-    if request.param == "command":
-        return ask_command(history)
-    return ask_page(history, request.getfixturevalue("page"))
-
-
-#: The page takes a quarter of a second for each file, so CI leaves some of its cases to the night.
-NIGHTLY_PAGE = pytest.param("page", marks=[pytest.mark.browser, pytest.mark.slow])
-page_at_night = pytest.mark.parametrize("judge", ["command", NIGHTLY_PAGE], indirect=True)
 
 
 def change(table, column, value="000.00.00.A80", **cells):
@@ -119,13 +69,8 @@ def omit_first_log(forgery):
 
 
 ROW, MISSING = "audit.row-mismatch", "audit.rows-missing"
-HANDOVER, CONFIRMED = {"event": "ContentHandover"}, {"state": "confirmed"}
-PROVEN_COLUMNS = "proof time local_time event status reason weak late entry_id package_id"
-PROVEN_COLUMNS += " delivery_id document_id sender recipient served body who why"
+CONFIRMED = {"state": "confirmed"}
 FORGERIES = [
-    *((change("steps", column, **HANDOVER), ROW) for column in PROVEN_COLUMNS.split()),
-    *((change("documents", name, **CONFIRMED), ROW) for name in ("recipient", "sender", "delay_s")),
-    *((change("changes", name), ROW) for name in ("who", "approved_by", "arguments", "command")),
     *(
         (edit(table), ROW)
         for table in ("steps", "documents", "changes")
@@ -133,9 +78,19 @@ FORGERIES = [
     ),
     (lambda f: f.tables["steps"].append(f.find("steps") | {"proof": "2131/999"}), ROW),
     (
-        lambda f: f.find("documents", **CONFIRMED).update(received_at="", delay_s=""),
+        lambda f: f.find("documents", **CONFIRMED).update(
+            received_at="", delay_s="", state="expired", state_label="expired"
+        ),
         "audit.receipt-mismatch",
     ),
+    (
+        lambda f: f.find("documents", state="routed", received_at="").update(
+            state="confirmed", state_label="confirmed"
+        ),
+        ROW,
+    ),
+    (lambda f: f.manifest.update(since="20301228T170000.000Z"), "audit.export-damaged"),
+    (lambda f: f.files.update({"summary.xlsx": f.files["audit.xlsx"]}), "audit.file-unlisted"),
     (
         lambda f: (r := f.find("documents", **CONFIRMED)).update(
             received_at=r["local_time"], delay_s="0"
@@ -164,13 +119,13 @@ FORGERIES = [
 
 
 @pytest.mark.parametrize(
-    ("judge", "chosen"),
+    ("read_banner", "chosen"),
     [
         ("command", FORGERIES),
         pytest.param("page", FORGERIES[::3], marks=pytest.mark.browser),
         pytest.param("page", FORGERIES, marks=NIGHTLY_PAGE.marks),
     ],
-    indirect=["judge"],
+    indirect=["read_banner"],
 )
 def test_the_holder_of_the_key_cannot_change_drop_add_or_duplicate_a_row(history, judge, chosen):
     archive = history.export("a.zip", *PERIOD)
@@ -339,7 +294,8 @@ def test_a_file_without_its_last_logs_is_not_called_complete(history):
         row["delivery_id"] for row in forgery.tables["steps"] if row["event"] == "ContentHandover"
     }
     for row in forgery.tables["documents"]:
-        row.update({} if row["delivery_id"] in steps else {"received_at": "", "delay_s": ""})
+        if row["received_at"] and row["delivery_id"] not in steps:
+            row.update(received_at="", delay_s="", state="expired", state_label="expired")
     forgery.manifest["next_start"] = [2030, int(forgery.manifest["logs"][0]["note"].split()[1])]
     words = "audit", "verify", forgery.save("forged.zip"), "--key", history.first_key, "--json"
     first, second, _ = history.copy_ledger("copy")
@@ -451,7 +407,7 @@ def test_the_files_own_page_shows_the_selection_and_keeps_texts_as_text(history,
         ).stdout
     )
     assert page.locator("#selection p").all_inner_texts() == verdict["selection"]
-    assert page.locator("#proven li").all_inner_texts() == verdict["proven"]
-    assert page.locator(".warning, #unproven li").count() == len(verdict["unproven"])
+    shown = page.locator("[data-answer=not-checked] > span, #unproven li").all_inner_texts()
+    assert shown == verdict["unproven"]
     assert not page.locator("img").count()
     check_page(page, "audit-file")

@@ -177,10 +177,10 @@ def test_a_reader_goes_from_the_key_to_the_verdict_as_the_page_says(
         assert done.returncode == 0, f"{block}\n{done.stdout}\n{done.stderr}"
         said += done.stdout
     for verdict in (
-        "confirm every row",
+        "No difference was found in the three checks",
         "the timestamp of",
         str(SIGNER.verifier.name),
-        "without a hole",
+        "earlier audit file",
     ):
         assert verdict in " ".join(said.split()), verdict
     for verdict in ("VALID", "was sealed by", "valid: ", "ContentHandover", "consistent"):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import time
 import zipfile
+from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 from itertools import count
@@ -24,17 +25,21 @@ from axis.ledger.note import ED25519, NoteSigner, VerifierKey
 from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
 from axis.services.audit.archive.layout import (
     ARCHIVE_KIND,
+    PAGE_FILE,
     PROOFS_FILE,
     RECEIPT_FILE,
     TABLES,
+    WORKBOOK_FILE,
     ArchivedLog,
     AuditManifest,
+    ProofLimits,
+    iter_table_rows,
 )
-from axis.services.audit.archive.page import render_verifier_page
+from axis.services.audit.archive.page import compute_edition, render_verifier_page
 from axis.services.audit.archive.plan import AuditOrder, plan_archive
 from axis.services.audit.archive.proofs import ProofWriter
 from axis.services.audit.archive.tables import CsvTables, RowWriter
-from axis.services.audit.archive.workbook import MAX_SHEET_ROWS, write_workbook
+from axis.services.audit.archive.workbook import MAX_SHEET_ROWS, list_sheets, write_workbook
 from axis.services.audit.export import log_export_access
 from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.manifest import (
@@ -98,9 +103,8 @@ def create_audit_file(
         tables = CsvTables(folder, order.part_rows)
         with (folder / PROOFS_FILE).open("wb") as file:
             proofs = ProofWriter(file.write, engine, settings, plan.signed, plan.boundaries)
-            RowWriter(engine, directory, order, plan, tables, proofs).write(
-                now, lambda done, size: progress(_ROWS_SHARE * done // size, 1000)
-            )
+            writer = RowWriter(engine, directory, order, plan, tables, proofs)
+            writer.write(now, lambda done, size: progress(_ROWS_SHARE * done // size, 1000))
         manifest = AuditManifest(
             kind=ARCHIVE_KIND,
             key="\n".join(key.list_lines()),
@@ -117,9 +121,10 @@ def create_audit_file(
             unsigned=plan.unsigned,
             totals=dict(+tables.totals),
             omitted_sheets=[name for name in TABLES if tables.totals[name] > MAX_SHEET_ROWS],
+            edition=compute_edition(),
         )
         # 3. Add what people read, and sign it all.
-        _write_readable_files(folder, manifest, tables, order.lang, progress)
+        _write_readable_files(folder, manifest, writer, order.lang, progress)
         for name, content in plan.files.items():
             (folder / name).write_bytes(content)
         digests = {}
@@ -163,16 +168,22 @@ def _load_keys(
 
 
 def _write_readable_files(
-    folder: Path, manifest: AuditManifest, tables: CsvTables, lang: Lang, progress: ProgressCallback
+    folder: Path, manifest: AuditManifest, writer: RowWriter, lang: Lang, progress: ProgressCallback
 ) -> None:
-    (folder / "index.html").write_bytes(render_verifier_page(manifest))
-    rows, total = count(), sum(tables.totals[name] for name in TABLES)
+    (folder / PAGE_FILE).write_bytes(render_verifier_page(manifest))
+    rows, total = count(), sum(manifest.totals.get(name, 0) for name in (*TABLES, "statuses"))
 
-    def count_row() -> None:
-        if (done := next(rows)) % 1000 == 0:
-            progress(_ROWS_SHARE + (950 - _ROWS_SHARE) * done // total, 1000)
+    def read_rows(table: str) -> Iterator[dict[str, str]]:
+        for part in writer.tables.parts[table]:
+            with part.open("rb") as file:
+                for row in filter(None, iter_table_rows(file, table)):
+                    if (done := next(rows)) % 1000 == 0:
+                        progress(_ROWS_SHARE + (950 - _ROWS_SHARE) * done // total, 1000)
+                    yield row
 
-    write_workbook(folder / "audit.xlsx", manifest, tables.parts, lang, count_row)
+    sealed_days = set(filter(manifest.has_whole_day, writer.seal_days))
+    sheets = list_sheets(manifest, read_rows, ProofLimits(writer.cited_receipts, sealed_days), lang)
+    write_workbook(str(folder / WORKBOOK_FILE), sheets)
 
 
 def _wait_for_receipt(engine: sa.Engine, settings: Settings, entry_id: UUID) -> str:

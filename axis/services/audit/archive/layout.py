@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping
-from datetime import datetime
-from typing import IO, Any, Final, NamedTuple
+from collections.abc import Container, Iterator, Mapping
+from datetime import datetime, timedelta
+from typing import IO, Annotated, Any, Final, NamedTuple
 
 import msgspec
 
 from axis.bilingual import BilingualText
 from axis.formats.writing import BYTE_ORDER_MARK, unescape_csv_cell
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint
-from axis.ledger.entry import parse_leaf
+from axis.ledger.entry import format_entry_time, parse_leaf
 from axis.ledger.gap import GapStatement, read_gap
 from axis.ledger.logs import parse_log_number
 from axis.ledger.note import parse_note
@@ -23,6 +23,13 @@ from axis.services.audit.texts import describe_period, format_local_time, say
 
 ARCHIVE_KIND: Final = "axis-audit/v1"
 PROOFS_FILE: Final = "proofs.jsonl"
+WORKBOOK_FILE: Final = "audit.xlsx"
+PAGE_FILE: Final = "index.html"
+#: The files that an audit file can have besides its tables.
+OTHER_FILES: Final = re.compile(
+    r"audit\.xlsx|index\.html|proofs\.jsonl|manifest\.(json|note|tlog-proof)"
+    r"|(witnessed|stamped)-[0-9]+\.(checkpoint|tsr)"
+)
 #: The receipt for the record of the export, if the exporter could not use the ledger's key.
 RECEIPT_FILE: Final = "manifest.tlog-proof"
 #: A verifier remembers at least this many acceptances. An earlier one must be given again.
@@ -49,6 +56,8 @@ SHARED_COLUMNS: Final = {
     "documents": "proof local_time document_id sender recipient served package_id delivery_id",
     "changes": "proof local_time who why package_id",
 }
+#: The further columns that a row of documents repeats from its step.
+REPEATED_COLUMNS: Final = ("sign", "office_code", "reason_label")
 #: The columns of each table.
 TABLES: Final = {
     name: f"{SHARED_COLUMNS.get(name, '')} {columns}".split()
@@ -62,7 +71,28 @@ TABLES: Final = {
         "access": "id time who action package_id criteria words why local_time sign",
     }.items()
 }
+#: The columns that no entry proves. The verifiers compare all others with the ledger, apart from
+#: the cells that :class:`ProofLimits` lists.
+STATED_COLUMNS: Final = {
+    "documents": "subject kind is_status kind_label sender_name office_name state state_label "
+    "status status_label counted",
+    "steps": "kind kind_label sender_name office_name state",
+    "changes": "failure",
+    "access": "sign",
+}
+#: The totals that depend on such columns.
+STATED_TOTALS: Final = ("refused", "incoming", "received", "documents", "statuses")
+#: The three questions of a verdict, each with the errors that answer it with no.
+FAILED_QUESTIONS: Final = {
+    "unchanged": "audit.access-mismatch audit.export-damaged audit.proof-invalid "
+    "audit.receipt-mismatch audit.row-mismatch audit.total-mismatch audit.workbook-changed",
+    "complete": "audit.rows-missing audit.series-broken",
+    "independent": "audit.history-differs",
+}
+_TOP_LEVEL_PREFIX: Final = "000.00.00."  #: it is optional in the code of a ministry or province
 
+#: Times are compared as texts, so another spelling could select other rows than it seems to.
+EntryTime = Annotated[str, msgspec.Meta(pattern=r"(?a)\A\d{4}(-\d\d){2}T[\d:]{8}\.\d{3}Z\Z")]
 Position = tuple[int, int]  #: a log and an index
 Leaf = Mapping[str, Any]  #: the JSON object of an entry
 
@@ -73,6 +103,35 @@ class Acceptance(NamedTuple):
     position: Position
     document_id: str
     sender: str
+
+
+class ProofLimits(NamedTuple):
+    """Tells which cells of a row are unproven although their column is compared with the ledger."""
+
+    cited_receipts: Container[str]  #: the deliveries whose handover is not among the steps
+    sealed_days: Container[str]  #: the days whose access records match a seal
+
+    def list_columns(self, table: str, row: Mapping[str, str]) -> list[str]:
+        """Return the columns of these cells."""
+        if table == "access":
+            return [] if row["local_time"][:10] in self.sealed_days else TABLES[table]
+        if table == "changes":
+            return [] if row["proven"] == "yes" else ["description", "approved_by"]
+        is_cited = table == "documents" and row["delivery_id"] in self.cited_receipts
+        return list_underived_columns(row) + ["received_at", "delay_s"] * is_cited
+
+
+def list_underived_columns(step: Mapping[str, str]) -> list[str]:
+    """Return ``sign`` and ``office_code`` unless they equal what the entry has.
+
+    A sender may choose any DocumentId, and may address an office by any of its codes.
+    """
+    has_number = f",{step['document_id']}".endswith(f",{step['sign']}")
+    # In a redirection, ``served`` is the next office. A status names the office as its sender.
+    served = "" if step.get("event") == "ConsignmentRedirected" else step["served"]
+    office = served or step["recipient"] or (step["delivery_id"] and step["sender"])
+    codes = {code.upper().removeprefix(_TOP_LEVEL_PREFIX) for code in (office, step["office_code"])}
+    return ["sign"] * (not has_number) + ["office_code"] * (len(codes) > 1)
 
 
 class ProofLine(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
@@ -110,9 +169,9 @@ class SeriesPosition(msgspec.Struct, frozen=True):
 
     start: Position  #: every earlier entry is a row already, or precedes the series
     head: Position  #: the entries of the period before this position are rows already
-    since: str
-    until: str
-    cutoff: str  #: an entry with an earlier time was recorded late
+    since: EntryTime
+    until: EntryTime
+    cutoff: EntryTime  #: an entry with an earlier time was recorded late
 
     def selects(self, position: Position, time: str) -> bool:
         """Return whether an entry belongs in the next file."""
@@ -126,11 +185,11 @@ class AuditManifest(msgspec.Struct, frozen=True, kw_only=True):
     kind: str
     key: str  #: the ledger's verifier key with its handovers
     operator: str
-    created_at: str
+    created_at: EntryTime
     who: str
     why: str
-    since: str
-    until: str  #: exclusive
+    since: EntryTime
+    until: EntryTime  #: exclusive
     filters: dict[str, str]
     logs: list[ArchivedLog]  #: all that are signed, oldest first
     next_start: Position
@@ -138,7 +197,19 @@ class AuditManifest(msgspec.Struct, frozen=True, kw_only=True):
     unsigned: int
     totals: dict[str, int]
     omitted_sheets: list[str] = []
+    edition: str = ""  #: identifies the wording of its texts and its verifier page
     files: dict[str, str] = {}  #: the SHA-256 of each other file
+
+    @property
+    def end(self) -> str:
+        """The time at which the rows end."""
+        return min(self.until, self.created_at)
+
+    def has_whole_day(self, day: str) -> bool:
+        """Return whether the file should have all access records of a day."""
+        since, until = get_access_period(self.since, self.end, self.after)
+        start = datetime.fromisoformat(f"{day}T00:00:00+07:00")
+        return since <= start <= until - timedelta(days=1) and not self.filters
 
     def selects(self, position: Position, time: str) -> bool:
         """Return whether an entry is in the period of this file."""
@@ -147,8 +218,7 @@ class AuditManifest(msgspec.Struct, frozen=True, kw_only=True):
     def build_series_position(self) -> SeriesPosition:
         """Return where the file after this one begins."""
         head = self.logs[-1].number, self.logs[-1].checkpoint.size
-        cutoff = min(self.until, self.created_at)
-        return SeriesPosition(self.next_start, head, self.since, self.until, cutoff)
+        return SeriesPosition(self.next_start, head, self.since, self.until, self.end)
 
     def list_gaps(self) -> list[GapStatement]:
         """Return the gaps that the first entries of the logs state."""
@@ -162,24 +232,34 @@ class AuditManifest(msgspec.Struct, frozen=True, kw_only=True):
             period = say("after", time=format_local_time(self.after.cutoff))
         if self.created_at < self.until:
             period = say("cut", period=period, time=format_local_time(self.created_at))
+        filters = describe_filter(dict(sorted(self.filters.items())))
         return [
             period,
-            say("filters" if self.filters else "unfiltered", filters=describe_filter(self.filters)),
+            say("filters" if self.filters else "unfiltered", filters=filters),
             say("created", time=format_local_time(self.created_at), who=self.who, why=self.why),
+        ]
+
+    def describe_gaps(self, *, is_dismissal: bool) -> list[BilingualText]:
+        """Return a sentence for each restore, or for each dismissal, that touches the period."""
+        start = self.after.cutoff if self.after else self.since
+        return [
+            say(
+                "dismissal" if is_dismissal else "gap",
+                since=format_local_time(str(gap.since)),
+                until=format_local_time(str(gap.until)),
+                known=",".join(gap.known),
+            )
+            for gap in self.list_gaps()
+            if gap.is_dismissal == is_dismissal
+            and format_entry_time(gap.since) < self.until
+            and format_entry_time(gap.until) >= start
         ]
 
     def list_omissions(self) -> list[BilingualText]:
         """Return a sentence for everything that the file is known to lack."""
         return [
-            *(
-                say(
-                    "dismissal" if gap.is_dismissal else "gap",
-                    since=format_local_time(str(gap.since)),
-                    until=format_local_time(str(gap.until)),
-                    known=",".join(gap.known),
-                )
-                for gap in self.list_gaps()
-            ),
+            *self.describe_gaps(is_dismissal=False),
+            *self.describe_gaps(is_dismissal=True),
             *([say("unsigned", count=self.unsigned)] if self.unsigned else []),
             *([say("no-records")] if self.filters else []),
             *(say("no-sheet", table=table) for table in self.omitted_sheets),

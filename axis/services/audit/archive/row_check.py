@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from datetime import datetime, timedelta
 from itertools import count, groupby
 from typing import Final
 
@@ -14,7 +13,9 @@ from axis.ledger.canonical import encode_canonical
 from axis.ledger.events import LedgerEvent
 from axis.services.audit.archive.layout import (
     OPENED_COLUMNS,
+    OTHER_FILES,
     REMEMBERED_ACCEPTANCES,
+    REPEATED_COLUMNS,
     ROUTING_EVENTS,
     SHARED_COLUMNS,
     TABLES,
@@ -22,12 +23,15 @@ from axis.services.audit.archive.layout import (
     AuditManifest,
     Leaf,
     Position,
+    ProofLimits,
     compute_delay,
     count_row,
     derive_step_cells,
-    get_access_period,
     iter_table_rows,
+    list_underived_columns,
 )
+from axis.services.audit.archive.page import compute_edition
+from axis.services.audit.archive.wording import has_true_description, is_label_of
 from axis.services.audit.export_files import ExportFiles
 from axis.services.audit.texts import format_local_time
 
@@ -39,7 +43,7 @@ class _TableReader:
 
     def __init__(self, files: ExportFiles, table: str, totals: Counter[str]) -> None:
         self._files, self._table, self._totals = files, table, totals
-        self._rows, self.paths = self._iter_rows(), list[str]()
+        self._rows, self.paths = self._iter_rows(), set[str]()
         self._ahead = next(self._rows)
         self._place = self._ahead[:2]
 
@@ -68,12 +72,16 @@ class _TableReader:
             self.require(False, differing[0])
         return row
 
+    def iter_again(self) -> Iterator[dict[str, str]]:
+        """Yield all rows from the start, without counting them."""
+        return (row for _, _, row in self._iter_rows() if row)
+
     def _iter_rows(self) -> Iterator[tuple[str, int, dict[str, str]]]:
         place, number = "", 1
         for part in count():
             if (path := f"{self._table}-{part:05}.csv") not in self._files.sizes and part:
                 break
-            self.paths.append(path)
+            self.paths.add(path)
             place = self._files.locate(path)
             with self._files.open(path) as file:
                 for number, row in enumerate(iter_table_rows(file, self._table), start=2):
@@ -89,7 +97,11 @@ class RowChecker:
     def __init__(self, files: ExportFiles, manifest: AuditManifest) -> None:
         self.totals: Counter[str] = Counter()
         self.unproven_changes = 0
-        self.sealed_days: dict[str, int] = {}  #: with the number of their records
+        self.sealed_days: set[str] = set()
+        self.is_own_edition = manifest.edition == compute_edition()
+        self.other_wording: set[str] = set()  #: the columns that this edition cannot compare
+        self.underived: Counter[str] = Counter()  #: the steps with such a cell, by column
+        self.open_deliveries = 0  #: those whose handover is not among the steps
         self._files, self._manifest = files, manifest
         self._tables = {name: _TableReader(files, name, self.totals) for name in TABLES}
         self._acceptances: dict[str, Acceptance] = {}
@@ -97,7 +109,7 @@ class RowChecker:
         #: the time of receipt that each delivery's row states, and then the entry that proves it
         self._claims: dict[str, str | Position] = {}
         self._seals: list[Leaf] = []
-        self._days: dict[str, tuple[int, str]] = {}  #: the count and digest of each day's records
+        self.days: dict[str, tuple[int, str]] = {}  #: the count and digest of each day's records
         self.purged_before = ""
 
     def add_support(
@@ -135,10 +147,15 @@ class RowChecker:
             raise ValueError("the acceptance is missing")
         cells = derive_step_cells(position, leaf, values, acceptance, self._manifest.after)
         step = self._tables["steps"].compare(cells)
+        for column in ("event", "status", "reason"):
+            label = f"{column}_label"
+            self._require_wording("steps", label, is_label_of(step[label], column, step[column]))
+        for column in list_underived_columns(step):
+            self.underived[column] += 1
         if step["event"] == "AdministrativeAct":
             self._check_change(step, leaf)
         elif step["event"] == "SubmissionRejection":
-            self._take_row("documents", step, received_at="", delay_s="")
+            self._take_document(step, "refusal", received_at="", delay_s="")
         elif step["event"] in ROUTING_EVENTS and "delivery" in leaf:
             self._check_delivery(step)
 
@@ -146,9 +163,25 @@ class RowChecker:
         shared = {name: step[name] for name in SHARED_COLUMNS[table].split()}
         return self._tables[table].compare(shared | cells)
 
+    def _require_wording(self, table: str, column: str, is_right: bool) -> None:
+        """Refuse a difference, unless another edition may have written the cell differently."""
+        if not is_right:
+            self._tables[table].require(not self.is_own_edition, column)
+            self.other_wording.add(column)
+
+    def _take_document(
+        self, step: Mapping[str, str], labels: str, **cells: str
+    ) -> Mapping[str, str]:
+        row = self._take_row("documents", step, **{n: step[n] for n in REPEATED_COLUMNS}, **cells)
+        is_possible = row["state"] != "confirmed" or bool(row["received_at"])
+        self._require_wording("documents", "state", is_possible)
+        is_labelled = is_label_of(row["state_label"], labels, row["state"])
+        self._require_wording("documents", "state_label", is_labelled)
+        return row
+
     def _check_delivery(self, step: Mapping[str, str]) -> None:
         if step["delivery_id"] not in self._claims:
-            row = self._take_row("documents", step)
+            row = self._take_document(step, "state")
             self._claims[step["delivery_id"]] = row["received_at"]
             delay = compute_delay(row["local_time"], row["received_at"])
             self._tables["documents"].require(row["delay_s"] == delay, "delay_s")
@@ -165,6 +198,16 @@ class RowChecker:
         after = encode_canonical([row["why"], row["approved_by"]])
         digest = hashlib.sha256(b",".join((before[:-1], row["arguments"].encode(), after[1:])))
         self._tables["changes"].require(step["body"] == f"sha256:{digest.hexdigest()}", "arguments")
+        self._require_wording("changes", "description", has_true_description(row))
+
+    def iter_rows(self, table: str) -> Iterator[dict[str, str]]:
+        """Yield the rows of a table again."""
+        return self._tables[table].iter_again()
+
+    def get_limits(self) -> ProofLimits:
+        """Return which cells are unproven, once all entries have been added."""
+        cited = {key for key, claim in self._claims.items() if claim not in ("", _SETTLED)}
+        return ProofLimits(cited, self.sealed_days)
 
     def finish(self) -> None:
         """Check that no row is left without a proof, and compare the access log and the totals."""
@@ -175,9 +218,10 @@ class RowChecker:
                 table.require(False, TABLES[name][0])
         read = {path for table in self._tables.values() for path in table.paths}
         for path in sorted(self._files.sizes.keys() - read):
-            if path.lower().endswith(".csv"):
+            if not OTHER_FILES.fullmatch(path):
                 raise AxisError("audit.file-unlisted", path=self._files.locate(path))
         for delivery, received_at in self._claims.items():
+            self.open_deliveries += received_at != _SETTLED
             if received_at and isinstance(received_at, str):
                 raise AxisError("audit.receipt-mismatch", delivery=delivery)
         for name in sorted({*self.totals, *self._manifest.totals}):
@@ -185,9 +229,11 @@ class RowChecker:
                 raise AxisError("audit.total-mismatch", name=name)
 
     def _check_access(self) -> None:
-        table, found = self._tables["access"], self._days
+        table, found = self._tables["access"], self.days
         rows = iter(lambda: table.peek() and table.take(), {})
         for day, records in groupby(rows, lambda row: format_local_time(row["time"])[:10]):
+            if day < self.purged_before:
+                raise AxisError("audit.access-mismatch", day=day)
             size, digest = 0, hashlib.sha256()
             for size, row in enumerate(records, start=1):  # noqa: B007
                 is_local = row["local_time"] == format_local_time(row["time"])
@@ -199,13 +245,9 @@ class RowChecker:
 
     def check_seal(self, seal: Leaf) -> None:
         """Compare a day's access records with the facts of its seal, if the file has that day."""
-        manifest, day = self._manifest, seal["day"]
-        end = min(manifest.until, manifest.created_at)
-        since, until = get_access_period(manifest.since, end, manifest.after)
-        start = datetime.fromisoformat(f"{day}T00:00:00+07:00")
-        is_whole = since <= start <= until - timedelta(days=1)
-        if is_whole and day >= self.purged_before and not manifest.filters:
-            found = self._days.get(day, (0, hashlib.sha256().hexdigest()))
+        day = seal["day"]
+        if self._manifest.has_whole_day(day) and day >= self.purged_before:
+            found = self.days.get(day, (0, hashlib.sha256().hexdigest()))
             if found != (seal["count"], seal["sha256"]):
                 raise AxisError("audit.access-mismatch", day=day)
-            self.sealed_days[day] = found[0]
+            self.sealed_days.add(day)

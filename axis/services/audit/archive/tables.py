@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
@@ -13,6 +13,7 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
+from axis.delivery.states import DeliveryState
 from axis.directory.snapshot import Directory
 from axis.formats.writing import write_csv
 from axis.ledger.canonical import encode_canonical
@@ -42,7 +43,7 @@ from axis.services.audit.export_source import (
     iter_batches,
 )
 from axis.services.audit.labels import describe_value, identify_office
-from axis.services.audit.texts import format_local_time, say
+from axis.services.audit.texts import format_local_time
 from axis.store.access_log import (
     AccessLogEntry,
     find_oldest_access_time,
@@ -106,6 +107,8 @@ class RowWriter:
     plan: ArchivePlan
     tables: CsvTables
     proofs: ProofWriter
+    cited_receipts: set[str] = field(default_factory=set)  #: as in ``ProofLimits``
+    seal_days: set[str] = field(default_factory=set)  #: the days whose seals the proofs cite
     #: the acceptances that a verifier is sure to remember, by package
     _acceptances: dict[UUID, Acceptance] = field(default_factory=dict)
     _listed: set[int] = field(default_factory=set)  #: the deliveries that have a row of documents
@@ -188,6 +191,7 @@ class RowWriter:
                 if self._cited.get(entry.delivery_id) == (entry.entry_id, entry.package_id):
                     del self._cited[entry.delivery_id]
                     self.proofs.add_support(entry, ["delivery"])
+                    self.cited_receipts.add(str(entry.delivery_id))
             self.proofs.flush()
 
     def _add_access_records(self, since: datetime, until: datetime) -> None:
@@ -222,6 +226,7 @@ class RowWriter:
             facts = _parse(entry.leaf)["facts"]
             if first <= facts.get("day", first) <= last and first <= facts.get("before", first):
                 self.proofs.add_support(entry, ())
+                self.seal_days.update(filter(None, [facts.get("day")]))
         at = max(since, oldest)
         while at < until:
             stop = min(at + _ACCESS_BATCH, until)
@@ -277,7 +282,8 @@ class RowWriter:
             row["time"] = action.at.astimezone(UTC).isoformat(timespec="microseconds")
             row["arguments"] = encode_canonical(dict(action.arguments)).decode()
             row["approved_by"], row["failure"] = action.approved_by or "", action.failure or ""
-            row["description"] = describe_admin_action(action, self.directory, self.order.lang)
+            stored = replace(action, arguments=_parse(row["arguments"]))  # as a verifier has them
+            row["description"] = describe_admin_action(stored, self.directory, self.order.lang)
         self.tables.add("changes", row)
 
     def _add_refusal(self, step: Row, context: LedgerEntryContext, *, is_last: bool) -> None:
@@ -287,9 +293,7 @@ class RowWriter:
         names = (identify_office(self.directory, code, at)[1] or code for code in context.claimed)
         row = step | {"office_name": ", ".join(sorted(names)[:10]), "received_at": ""}
         row["state"] = "refused" if is_last else "resubmitted"
-        row["state_label"] = (
-            row["event_label"] if is_last else say("resubmitted").in_language(self.order.lang)
-        )
+        row["state_label"] = describe_value("refusal", row["state"], self.order.lang) or ""
         is_in_period = (context.decided_at or at) < self.order.choice.utc_bounds[1]
         self._add_document(row, context, is_counted=is_last and is_own and is_in_period)
 
@@ -308,9 +312,13 @@ class RowWriter:
             received_at = format_local_time(_parse(handover.leaf)["time"])
             self._cited[entry.delivery_id] = handover.entry_id, entry.package_id
         since, until = self.order.choice.utc_bounds
+        # A confirmation during the export is not among the signed entries.
+        is_unsigned = context.state == DeliveryState.CONFIRMED and not received_at
+        state = DeliveryState.FETCHED.value if is_unsigned else step["state"]
         row = step | {
             "received_at": received_at,
-            "state_label": describe_value("state", context.state, self.order.lang) or "",
+            "state": state,
+            "state_label": describe_value("state", state or None, self.order.lang) or "",
             "status": context.status_code or "",
             "status_label": describe_value("status", context.status_code, self.order.lang) or "",
         }

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
 import msgspec
 from cryptography import x509
 
-from axis.bilingual import BilingualText, untranslated
+from axis.bilingual import BilingualText, translated, untranslated
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.events import LedgerEvent
@@ -18,6 +18,7 @@ from axis.ledger.merkle import MerkleFrontier, hash_leaf
 from axis.ledger.note import VerifierKey
 from axis.ledger.tiles import TILE_WIDTH, LedgerTile, parse_bundle
 from axis.ledger.timestamp import verify_timestamp_response
+from axis.services.audit.archive.answers import NO, NOT_CHECKED, YES, AuditVerdict, add_own_findings
 from axis.services.audit.archive.layout import ARCHIVE_KIND, AuditManifest, Leaf, Position
 from axis.services.audit.archive.references import Reference, parse_references, read_link
 from axis.services.audit.archive.verify import TreeMark, VerifiedArchive, verify_archive
@@ -41,19 +42,16 @@ class _PublicFields(msgspec.Struct, gc=False):
 _decode_leaf = msgspec.json.Decoder(prepare_struct_type(_PublicFields)).decode
 
 
-@dataclass(slots=True, kw_only=True)
-class AuditVerdict:
-    """What an audit file proves, given that no check has failed."""
+@dataclass(slots=True)
+class _CopyFindings:
+    """What the copy of a log has outside the entries of an audit file."""
 
-    name: str
-    manifest: AuditManifest
-    fingerprint: str
-    state: str = "unconfirmed"  #: or ``partly-confirmed``, ``confirmed`` or ``doubtful``
-    confirmed_rows: int = 0  #: the steps that something from elsewhere covers
-    is_complete: bool = False  #: ledger copies show that the period has no other entries
-    proven: list[BilingualText] = field(default_factory=list)
-    unproven: list[BilingualText] = field(default_factory=list)
-    doubts: list[BilingualText] = field(default_factory=list)
+    seals: list[Leaf] = field(default_factory=list)  #: the facts of the daily seals
+    missing: Position | None = None  #: the first of the late entries
+    late: int = 0  #: the entries of the period that are dated before the export
+    later: int = 0  #: those that are dated after it
+    has_end: bool = False  #: it goes on after the period
+    has_record: bool = False  #: it has the record of the export
 
 
 def is_audit_file(files: ExportFiles) -> bool:
@@ -63,7 +61,7 @@ def is_audit_file(files: ExportFiles) -> bool:
 
 def judge_series(
     found: Sequence[ExportFiles],
-    trusted: VerifierKey | str,
+    trusted: VerifierKey | Collection[str],
     references: Sequence[Reference] = (),
     *,
     witnesses: Sequence[VerifierKey] = (),
@@ -78,11 +76,14 @@ def judge_series(
     Raises:
         AxisError: a check has failed.
     """
+    for each in found:  # a malformed manifest is no fault of a reference
+        each.decode(MANIFEST_FILE, AuditManifest)
     series = sorted(
         ((parse_references(each.name, each.read(MANIFEST_FILE))[-1], each) for each in found),
         key=lambda pair: (pair[0].position, pair[0].created_at),
     )
-    verdicts, left, carried = list[AuditVerdict](), list(references), list[Reference]()
+    verdicts, left = list[AuditVerdict](), list(references)
+    carried: list[tuple[Reference, BilingualText]] = []  # what a later file's references confirm
     while series:
         files, previous = series.pop()[1], series[-1][0] if series else None
         own = [r for r in left if r.copy or not previous or r.position > previous.position]
@@ -90,21 +91,25 @@ def judge_series(
         names = [name for name in files.sizes if name.endswith(".checkpoint")]
         included = [parse_references(name, files.read(name))[0] for name in names]
         earlier = [*own, *filter(None, [previous])]
-        wanted = [each.position for each in (*earlier, *carried, *included)]
+        wanted = [each.position for each in (*earlier, *(r for r, _ in carried), *included)]
         archive = verify_archive(files, trusted, wanted, progress)
         is_continued = bool(verdicts and verdicts[0].manifest.after)
         comparison = _Comparison(files.name, archive, is_continued, progress)
         comparison.check_series(earlier)
-        for reference in (*earlier, *carried):
+        for reference in earlier:
             comparison.compare(reference, untranslated(reference.name), reference is not previous)
-        vouched = list(_iter_vouched(files, archive, witnesses, tsa_roots))
+        vouched = [*carried, *_iter_vouched(files, archive, witnesses, tsa_roots)]
         for reference, source in vouched:
             comparison.compare(reference, source, True)
-        if (witnesses or tsa_roots) and not (vouched or carried):
-            comparison.verdict.doubts.append(say("unwitnessed"))
+        if (witnesses or tsa_roots) and not vouched:
+            comparison.verdict.add("independent", NOT_CHECKED, say("unwitnessed"), is_doubt=True)
         verdicts.insert(0, comparison.conclude())
-        is_carried = previous and comparison.has_confirmed(previous.position)
-        carried = [Reference(files.name, previous.checkpoint)] if previous and is_carried else []
+        carried = []
+        if previous and comparison.has_confirmed(previous.position):
+            carried = [
+                (Reference(files.name, previous.checkpoint), source)
+                for source in comparison.sources
+            ]
     return verdicts
 
 
@@ -137,9 +142,10 @@ class _Comparison:
         self._is_continued, self._progress = is_continued, progress
         self._confirmed: dict[int, TreeMark] = {}
         self._scanned: set[int] = set()
-        self._is_cut = False  # the period has gone on after the export
-        self._has_start = self._manifest.after is None  # or the earlier file has been compared
-        self._has_end = is_continued or not archive.end_time  # or a copy goes on after the period
+        self.sources: list[BilingualText] = []  #: the names of the references that agree
+        self._copies: list[tuple[int, _CopyFindings]] = []  #: each with its log
+        self._head = self._manifest.build_series_position().head
+        self._is_bounded = self._manifest.until < "9998"  # otherwise it ends at the export
         self.verdict = AuditVerdict(
             name=name, manifest=archive.manifest, fingerprint=archive.key.fingerprint
         )
@@ -149,11 +155,11 @@ class _Comparison:
         manifest, after = self._manifest, self._manifest.after
         if after is None:
             return
-        head = manifest.build_series_position().head  # the operator could misstate a time
-        earlier = [each for each in references if each.manifest and each.position <= head]
+        # Positions decide, because the operator could misstate a time.
+        earlier = [each for each in references if each.manifest and each.position <= self._head]
         last = max(earlier, key=lambda each: (each.position, each.created_at), default=None)
         if last is None or (previous := last.manifest) is None:
-            self.verdict.unproven.append(say("unchained"))
+            self.verdict.add("complete", NOT_CHECKED, say("unchained"))
             return
         end = previous.build_series_position()
         # An earlier start only repeats entries. The period matters if it hides some after it.
@@ -162,8 +168,6 @@ class _Comparison:
         is_wider = previous.filters and not manifest.filters
         if after.start > end.start or after.cutoff != end.cutoff or not skips_nothing or is_wider:
             raise AxisError("audit.series-broken", source=last.name)
-        self._has_start = True
-        self.verdict.proven += [say("continues", source=last.name)] * (not manifest.filters)
 
     def has_confirmed(self, position: Position) -> bool:
         """Return whether the references cover a log up to a size."""
@@ -182,11 +186,11 @@ class _Comparison:
             g.covers(log) and (log, size) > (g.common_log, g.common_size) for g in gaps
         )
         signed = archive.checkpoints[log].size if log in archive.checkpoints else 0
-        missing, seals = list[Position](), list[Leaf]()
+        found = _CopyFindings()
         root = reference.checkpoint.root if mark.size == size else None
         if reference.copy is not None:
             try:
-                root, missing, later = self._scan(reference, reference.copy, mark.size, seals)
+                root = self._scan(reference, reference.copy, mark.size, found)
             except (ValueError, LookupError, TypeError) as error:
                 raise AxisError("audit.not-a-reference", source=reference.name) from error
         is_earlier = "" < reference.created_at < self._manifest.created_at
@@ -195,33 +199,27 @@ class _Comparison:
         if differs and not may_be_lost:
             raise AxisError("audit.history-differs", source=reference.name, log=log)
         if differs or root is None:
-            doubt = "lost" if differs else "unlinked"
-            self.verdict.doubts.append(say(doubt, source=source, log=log, size=size))
+            reason = say("lost" if differs else "unlinked", source=source, log=log, size=size)
+            self.verdict.add("independent", NO if differs else NOT_CHECKED, reason, is_doubt=True)
             return
-        if missing:
-            raise AxisError("audit.rows-missing", entry="{}/{}".format(*missing[0]))
-        for seal in seals:
+        if found.missing and found.missing < self._head:
+            raise AxisError("audit.rows-missing", entry="{}/{}".format(*found.missing))
+        for seal in found.seals:
             archive.rows.check_seal(seal)
         if mark.size and is_trusted:
             self._confirmed[log] = max(mark, self._confirmed.get(log, mark))
-            self.verdict.proven.append(say("agrees", source=source, size=mark.size, log=log))
-        if reference.copy is not None and self._has_start and not self._manifest.filters:
+            self.sources += [source] * (source not in self.sources)
+        if reference.copy is not None:
+            self._copies.append((log, found))
             self._scanned |= {log} if size >= signed else set()
-            self.verdict.proven.append(say("scanned", source=source))
-            self.verdict.unproven += [say("later", source=source, count=later)] * bool(later)
-            self._is_cut |= bool(later) and self._manifest.until < "9998" and not self._is_continued
 
     def _scan(
-        self, reference: Reference, copy: TileSource, marked: int, seals: list[Leaf]
-    ) -> tuple[bytes, list[Position], int]:
-        """Return a copy's root at a size, an entry that the file lacks, and the count of later.
-
-        The facts of its daily seals are added to ``seals``.
-        """
+        self, reference: Reference, copy: TileSource, marked: int, found: _CopyFindings
+    ) -> bytes:
+        """Return a copy's root at a size, and note what it has outside the file's entries."""
         archive, manifest, (log, size) = self._archive, self._manifest, reference.position
-        tree, head = MerkleFrontier(), manifest.build_series_position().head
-        root, missing, later = tree.root, list[Position](), 0
-        end = min(manifest.until, manifest.created_at)
+        tree, head = MerkleFrontier(), self._head
+        root, end = tree.root, manifest.until if self._is_bounded else manifest.created_at
         while tree.size < size:
             self._progress(tree.size, size)
             tile = LedgerTile(None, tree.size // TILE_WIDTH, min(size - tree.size, TILE_WIDTH))
@@ -233,69 +231,89 @@ class _Comparison:
                     continue
                 time = (leaf := _decode_leaf(entry)).time
                 if leaf.event == LedgerEvent.READINGS_RECORDED:
-                    seals.append(leaf.facts)
-                self._has_end |= position >= head and time >= end
-                if not manifest.selects(position, time):
-                    continue
-                if position >= head and (self._is_continued or time >= manifest.created_at):
-                    later += 1
-                elif not missing:
-                    missing.append(position)
+                    found.seals.append(leaf.facts)
+                found.has_end |= position >= head and time >= end
+                is_export = leaf.event == LedgerEvent.LEDGER_EXPORT
+                if is_export and leaf.facts.get("sha256") == archive.digest:
+                    found.has_record = True
+                elif manifest.selects(position, time) and not (
+                    position >= head and self._is_continued
+                ):
+                    if position >= head and time >= manifest.created_at:
+                        found.later += 1
+                    else:
+                        found.missing, found.late = found.missing or position, found.late + 1
         if tree.root != reference.checkpoint.root:
             raise AxisError("audit.not-a-reference", source=reference.name)
-        return root, missing, later
+        return root
 
     def conclude(self) -> AuditVerdict:
         """Return the verdict."""
+        self._answer_completeness()
+        self._answer_independence()
+        add_own_findings(self.verdict, self._archive)
+        self.verdict.state = "doubtful" if self.verdict.doubts else self.verdict.state
+        return self.verdict
+
+    def _answer_completeness(self) -> None:
         archive, manifest, verdict = self._archive, self._manifest, self.verdict
-        for log in reversed(manifest.logs):  # a confirmed first entry confirms the log before it
-            link = read_link(log.entry)
-            if link and self._confirmed.get(log.number, _EMPTY_LOG).size:
-                number, mark = link.position[0], archive.marks[link.position]
-                self._confirmed[number] = max(mark, self._confirmed.get(number, mark))
-        rows, steps = archive.rows, archive.rows.totals["steps"]
-        verdict.confirmed_rows = sum(mark.rows for mark in self._confirmed.values())
-        own = [say("rows", count=steps), *[say("unbroken")] * (not manifest.filters)]
-        if days := sorted(rows.sealed_days):
-            own.append(say("sealed", first=days[0], last=days[-1]))
-        verdict.proven[:0] = own
-        newer = sum(
-            not self.has_confirmed((log, index + 1))
-            for log, indexes in archive.supports.items()
-            for index in indexes
-        )
-        if not self._confirmed:
-            verdict.unproven.insert(0, say("no-reference"))
-        elif (uncovered := steps - verdict.confirmed_rows) or newer:
-            verdict.state = "partly-confirmed" if verdict.confirmed_rows else "unconfirmed"
-            verdict.unproven[:0] = [say("newer-proofs", count=newer)] * bool(newer)
-            verdict.unproven[:0] = [say("uncovered", count=uncovered)] * bool(uncovered)
-        else:
-            verdict.state = "confirmed"
+        copies = [found for _, found in self._copies]
+        longest = dict(sorted(self._copies, key=lambda pair: pair[1].late + pair[1].later)).values()
+        late, later = sum(each.late for each in longest), sum(each.later for each in longest)
+        # An entry can be committed after an export, with an earlier time. The record of the
+        # export tells that from a file which was cut short and signed again.
+        missing = min(filter(None, (each.missing for each in copies)), default=None)
+        if missing and not any(each.has_record for each in copies):
+            raise AxisError("audit.rows-missing", entry="{}/{}".format(*missing))
+        if manifest.unsigned and not self._is_continued:
+            verdict.add("complete", NO, say("unsigned", count=manifest.unsigned), is_doubt=True)
+        elif late:
+            verdict.add("complete", NO, say("late", count=late), is_doubt=True)
+        end = format_local_time(manifest.end)
+        if later and self._is_bounded:
+            verdict.add("complete", NO, say("cut-short", count=later, time=end))
+        elif later:
+            verdict.limits.append(say("later", count=later, time=end))
         start = (manifest.after.start if manifest.after else archive.first or (0, 0))[0]
         unscanned = [
             str(log)
             for log in sorted(archive.checkpoints.keys() - self._scanned)
             if log >= start or (not manifest.after and get_log_year(log) >= int(manifest.since[:4]))
         ]
+        has_end = self._is_continued or not archive.end_time or any(c.has_end for c in copies)
         if manifest.filters:
-            verdict.unproven.append(say("filtered"))
-        elif unscanned and not manifest.after:
-            verdict.unproven.append(say("unscanned", logs=", ".join(unscanned)))
-        if not (self._has_end or manifest.filters):
-            verdict.unproven.append(say("open-end", time=format_local_time(archive.end_time)))
-        is_bounded = self._has_start and self._has_end and not self._is_cut
-        verdict.is_complete = is_bounded and not manifest.filters and not unscanned
-        verdict.unproven += [say("retired")] * archive.is_key_retired
-        if (
-            unsealed := rows.totals["access"] - sum(rows.sealed_days.values())
-        ) or not manifest.filters:
-            verdict.unproven.append(say("unsealed", count=unsealed))
-        verdict.unproven += [say("purged", day=rows.purged_before)] * bool(rows.purged_before)
-        verdict.unproven.append(say("statement"))
-        if rows.unproven_changes:
-            verdict.doubts.append(say("unproven-changes", count=rows.unproven_changes))
-        if manifest.unsigned and not self._is_continued:
-            verdict.doubts.append(say("unsigned", count=manifest.unsigned))
-        verdict.state = "doubtful" if verdict.doubts else verdict.state
-        return verdict
+            verdict.add("complete", NOT_CHECKED, say("filtered"))
+        elif unscanned:
+            verdict.add("complete", NOT_CHECKED, say("unscanned", logs=", ".join(unscanned)))
+        elif not has_end:
+            time = format_local_time(archive.end_time)
+            verdict.add("complete", NOT_CHECKED, say("open-end", time=time))
+        verdict.is_complete = not verdict.findings["complete"]
+        verdict.add("complete", YES, say("scanned", time=end))
+
+    def _answer_independence(self) -> None:
+        archive, verdict = self._archive, self.verdict
+        for log in reversed(self._manifest.logs):  # a confirmed first entry confirms the log before
+            link = read_link(log.entry)
+            if link and self._confirmed.get(log.number, _EMPTY_LOG).size:
+                number, mark = link.position[0], archive.marks[link.position]
+                self._confirmed[number] = max(mark, self._confirmed.get(number, mark))
+        steps = archive.rows.totals["steps"]
+        count = verdict.confirmed_rows = sum(mark.rows for mark in self._confirmed.values())
+        newer = sum(
+            not self.has_confirmed((log, index + 1))
+            for log, indexes in archive.supports.items()
+            for index in indexes
+        )
+        sources = translated(lambda lang: ", ".join(s.in_language(lang) for s in self.sources))
+        if not self._confirmed:
+            if not verdict.findings["independent"]:
+                verdict.add("independent", NOT_CHECKED, say("no-reference"))
+        elif count < steps or newer:
+            verdict.state = "partly-confirmed" if count else "unconfirmed"
+            name = "uncovered" if count < steps else "newer-proofs"
+            reason = say(name, sources=sources, count=steps - count or newer, steps=steps)
+            verdict.add("independent", NOT_CHECKED, reason)
+        else:
+            verdict.state = "confirmed"
+            verdict.add("independent", YES, say("agrees", sources=sources))

@@ -1,4 +1,4 @@
-"""Verify an audit file offline: its signature, its proofs and its rows."""
+"""Verify an audit file offline: its signature, its proofs, its rows and its workbook."""
 
 from __future__ import annotations
 
@@ -6,9 +6,11 @@ import hashlib
 from array import array
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final, NamedTuple
 
 import msgspec
+from lxml import etree
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
@@ -21,15 +23,20 @@ from axis.ledger.receipt import verify_receipt
 from axis.services.audit.archive.layout import (
     ARCHIVE_KIND,
     MAX_LINE_BYTES,
+    PAGE_FILE,
     PROOFS_FILE,
     RECEIPT_FILE,
+    WORKBOOK_FILE,
     AuditManifest,
     Leaf,
     Position,
     ProofLine,
 )
+from axis.services.audit.archive.page import render_verifier_page
 from axis.services.audit.archive.references import read_link
 from axis.services.audit.archive.row_check import RowChecker
+from axis.services.audit.archive.workbook import list_sheets
+from axis.services.audit.archive.workbook_check import check_workbook
 from axis.services.audit.export_files import ExportFiles
 from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.manifest import MANIFEST_FILE, NOTE_FILE, format_note_text
@@ -53,6 +60,7 @@ class VerifiedArchive:
     """An audit file that agrees with itself and with the ledger key."""
 
     manifest: AuditManifest
+    digest: str  #: the manifest's SHA-256, which the ledger's record of the export has
     key: VerifierKey  #: the newest key that is known
     is_key_retired: bool
     checkpoints: Mapping[int, Checkpoint]
@@ -67,11 +75,11 @@ class VerifiedArchive:
 
 def verify_archive(
     files: ExportFiles,
-    trusted: VerifierKey | str,
+    trusted: VerifierKey | Collection[str],
     wanted: Collection[Position] = (),
     progress: ProgressCallback = lambda done, size: None,
 ) -> VerifiedArchive:
-    """Verify an audit file with the ledger key or its fingerprint, and mark some sizes of logs.
+    """Verify an audit file with the ledger key or fingerprints, and mark some sizes of logs.
 
     The caller must still compare the marks with checkpoints from elsewhere. Without that, the
     holder of the key could have built any ledger.
@@ -84,7 +92,8 @@ def verify_archive(
         manifest = files.decode(MANIFEST_FILE, AuditManifest)
         own = parse_verifier_key(manifest.key)
         key = _choose_key(own, trusted)
-        _verify_signature(files, own, key)
+        digest = hashlib.sha256(files.read(MANIFEST_FILE)).digest()
+        _verify_signature(files, digest, own, key)
         files.verify(manifest.files, (MANIFEST_FILE, NOTE_FILE, RECEIPT_FILE))
         # 2. It has signed each log, and each log's first entry is in that log.
         checkpoints = {
@@ -99,6 +108,7 @@ def verify_archive(
         # 3. The entries and nodes give the signed roots, and the rows agree with the entries.
         archive = VerifiedArchive(
             manifest=manifest,
+            digest=digest.hex(),
             key=key,
             is_key_retired=own.public != key.public,
             checkpoints=checkpoints,
@@ -113,18 +123,27 @@ def verify_archive(
             mark = archive.marks.get(link.position)
             if mark is None or mark[:2] != (link.checkpoint.size, link.checkpoint.root):
                 raise AxisError("audit.proof-invalid", log=link.position[0])
-        manifest.describe()
-        manifest.list_omissions()
-    except (*_MALFORMED, RecursionError) as error:
+        # 5. What people read shows these rows.
+        _check_readable_files(files, manifest, archive.rows)
+    except (*_MALFORMED, RecursionError, etree.XMLSyntaxError) as error:
         raise AxisError("audit.file-malformed", path=files.name) from error
     return archive
 
 
-def _choose_key(own: VerifierKey, trusted: VerifierKey | str) -> VerifierKey:
+def _check_readable_files(files: ExportFiles, manifest: AuditManifest, rows: RowChecker) -> None:
+    sheets = partial(list_sheets, manifest, rows.iter_rows, rows.get_limits())
+    with files.open(WORKBOOK_FILE) as file:
+        report = None if rows.is_own_edition else rows.other_wording.add
+        check_workbook(file, files.locate(WORKBOOK_FILE), sheets, report)
+    if rows.is_own_edition and files.read(PAGE_FILE) != render_verifier_page(manifest):
+        raise AxisError("audit.export-damaged", path=files.locate(PAGE_FILE))
+
+
+def _choose_key(own: VerifierKey, trusted: VerifierKey | Collection[str]) -> VerifierKey:
     """Return the current key, if the trusted one leads to the file's key or back to it."""
-    if isinstance(trusted, str):
+    if not isinstance(trusted, VerifierKey):
         known = (own, *own.list_retired())
-        digits = (each for each in known if each.fingerprint.replace(" ", "") == trusted)
+        digits = (each for each in known if each.fingerprint.replace(" ", "") in trusted)
         start = next(digits, None)
     else:
         is_same = is_same_ledger(trusted.name.removesuffix("/export"), own.name)
@@ -135,8 +154,9 @@ def _choose_key(own: VerifierKey, trusted: VerifierKey | str) -> VerifierKey:
     return key
 
 
-def _verify_signature(files: ExportFiles, own: VerifierKey, key: VerifierKey) -> None:
-    digest = hashlib.sha256(files.read(MANIFEST_FILE)).digest()
+def _verify_signature(
+    files: ExportFiles, digest: bytes, own: VerifierKey, key: VerifierKey
+) -> None:
     if RECEIPT_FILE in files.sizes:
         leaf = verify_receipt(files.read(RECEIPT_FILE), key).leaf
         facts = leaf.facts if isinstance(leaf.facts, dict) else {}

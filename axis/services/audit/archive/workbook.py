@@ -1,17 +1,21 @@
-"""Write the workbook of an audit file, which shows its CSV rows to readers."""
+"""Define and write the workbook of an audit file, which shows its CSV rows to readers."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
-from pathlib import Path
-from typing import Final
+from typing import IO, Final, NamedTuple
 
 from axis.errors import Lang
 from axis.formats.spelling import capitalize_first
-from axis.formats.writing import create_workbook, write_sheet
+from axis.formats.writing import MarkedCell, create_workbook, write_sheet
 from axis.ledger.note import parse_verifier_key
-from axis.services.audit.archive.layout import AuditManifest, iter_table_rows
+from axis.services.audit.archive.layout import (
+    STATED_COLUMNS,
+    STATED_TOTALS,
+    AuditManifest,
+    ProofLimits,
+)
 from axis.services.audit.labels import describe_value
 from axis.services.audit.texts import TEXTS, say
 
@@ -33,7 +37,7 @@ _VIETNAMESE_WORDS: Final = {
     "credentials reset": "cấp lại mật khẩu và mã xác thực",
 }
 #: For each table: the sheet's names, the number of printed columns, and the columns' headings.
-_SHEETS: Final[Mapping[str, tuple[tuple[str, str], int, Mapping[str, tuple[str, str, int]]]]] = {
+SHEETS: Final[Mapping[str, tuple[tuple[str, str], int, Mapping[str, tuple[str, str, int]]]]] = {
     "documents": (
         ("Documents", "Văn bản"),
         8,
@@ -99,70 +103,98 @@ _SHEETS: Final[Mapping[str, tuple[tuple[str, str], int, Mapping[str, tuple[str, 
 }
 
 
-def write_workbook(
-    path: Path,
+class Sheet(NamedTuple):
+    """The content and the layout of a sheet."""
+
+    name: str
+    notes: Sequence[str]  #: the title and the lines below it
+    headings: Sequence[str]
+    rows: Iterable[Sequence[object]]
+    widths: Sequence[int]
+    printed: int = 0  #: the number of printed columns; default: all
+
+
+def list_sheets(
     manifest: AuditManifest,
-    parts: Mapping[str, Sequence[Path]],
+    read_rows: Callable[[str], Iterator[dict[str, str]]],
+    limits: ProofLimits,
     lang: Lang,
-    count_row: Callable[[], None],
-) -> None:
-    """Write the totals, and a sheet for each table that the manifest does not omit."""
-    pick = int(lang == "vi")
+) -> list[Sheet]:
+    """Return the totals, and a sheet for each table that the manifest does not omit."""
+    pick, legend = int(lang == "vi"), say("legend").in_language(lang)
     key = say("key", key=parse_verifier_key(manifest.key).fingerprint)
     notes = [line.in_language(lang) for line in manifest.describe()]
     others = [line.in_language(lang) for line in (key, *manifest.list_omissions())]
     title = " – ".join(filter(None, (("Audit file", "Tệp kiểm toán")[pick], manifest.operator)))
-    with create_workbook(str(path), constant_memory=True) as book:
-        write_sheet(
-            book,
-            ("Totals", "Tổng hợp")[pick],
-            [("Figure", "Chỉ tiêu")[pick], ("Count", "Số lượng")[pick]],
-            _list_totals(manifest.totals, lang),
-            above=[title, *notes, *others],
-            widths=[110, 14],
-            wraps=True,
+    totals = Sheet(
+        ("Totals", "Tổng hợp")[pick],
+        [title, *notes, *others, legend],
+        [("Figure", "Chỉ tiêu")[pick], ("Count", "Số lượng")[pick]],
+        _list_totals(manifest.totals, lang),
+        [110, 14],
+    )
+    return [totals] + [
+        Sheet(
+            names[pick],
+            [names[pick], f"{'; '.join(notes[:2])}. {legend}"],
+            [_get_heading(table, column, lang) for column in columns],
+            _iter_cells(table, read_rows(table), limits, lang),
+            [width for _, _, width in columns.values()],
+            printed,
         )
-        for table, (names, printed, columns) in _SHEETS.items():
-            if table not in manifest.omitted_sheets:
-                write_sheet(
-                    book,
-                    names[pick],
-                    [str(heading[pick]) for heading in columns.values()],
-                    _iter_cells(table, parts[table], lang, count_row),
-                    above=[names[pick], "; ".join(notes[:2])],
-                    widths=[width for _, _, width in columns.values()],
-                    printed=printed,
-                    wraps=True,
-                )
+        for table, (names, printed, columns) in SHEETS.items()
+        if table not in manifest.omitted_sheets
+    ]
 
 
-def _list_totals(totals: Mapping[str, int], lang: Lang) -> list[tuple[str, int]]:
-    names = [name.removeprefix("total:") for name in TEXTS if name.startswith("total:")]
-    rows = [(say(f"total:{name}").in_language(lang), totals.get(name, 0)) for name in names]
+def write_workbook(file: str | IO[bytes], sheets: Iterable[Sheet]) -> None:
+    """Write sheets in bounded memory."""
+    with create_workbook(file, constant_memory=True) as book:
+        for name, notes, headings, rows, widths, printed in sheets:
+            write_sheet(
+                book, name, headings, rows, above=notes, widths=widths, printed=printed, wraps=True
+            )
+
+
+def _get_heading(table: str, column: str, lang: Lang) -> str:
+    heading = str(SHEETS[table][2][column][lang == "vi"])
+    if column == "description":
+        return say("partly-stated", heading=heading).in_language(lang)
+    is_stated = column in STATED_COLUMNS[table].split()
+    return say("stated", heading=heading).in_language(lang) if is_stated else heading
+
+
+def _list_totals(totals: Mapping[str, int], lang: Lang) -> list[tuple[str, object]]:
+    rows: list[tuple[str, object]] = []
+    for name in (name.removeprefix("total:") for name in TEXTS if name.startswith("total:")):
+        count = totals.get(name, 0)
+        label = say(f"total:{name}").in_language(lang)
+        rows.append((label, MarkedCell(count) if name in STATED_TOTALS else count))
     prefix = "Bước" if lang == "vi" else "Step"
-    for name, count in sorted(totals.items(), key=lambda item: -item[1]):
+    for name, count in sorted(totals.items(), key=lambda item: (-item[1], item[0])):
         if name.startswith("event:"):
-            label = describe_value("event", name.removeprefix("event:"), lang)
-            rows.append((f"{prefix}: {label}", count))
+            event = describe_value("event", name.removeprefix("event:"), lang)
+            rows.append((f"{prefix}: {event}", count))
     return rows
 
 
 def _iter_cells(
-    table: str, parts: Sequence[Path], lang: Lang, count_row: Callable[[], None]
+    table: str, rows: Iterator[dict[str, str]], limits: ProofLimits, lang: Lang
 ) -> Iterator[list[object]]:
     words = _VIETNAMESE_WORDS if lang == "vi" else {}
-    columns = _SHEETS[table][2]
-    for part in parts:
-        with part.open("rb") as file:
-            for row in filter(None, iter_table_rows(file, table)):
-                if row.get("is_status"):  # the sheet of steps has them
-                    continue
-                count_row()
-                if "details" in columns:
-                    weak = describe_value("weak", row["weak"] or None, lang)
-                    details = (row["status_label"], row["reason_label"], row["who"], row["why"])
-                    row["details"] = "; ".join(filter(None, (*details, weak)))
-                yield [_convert_cell(name, row[name], words) for name in columns]
+    columns = SHEETS[table][2]
+    for row in rows:
+        if row.get("is_status"):  # the sheet of steps has them
+            continue
+        if "details" in columns:
+            weak = describe_value("weak", row["weak"] or None, lang)
+            details = (row["status_label"], row["reason_label"], row["who"], row["why"])
+            row["details"] = "; ".join(filter(None, (*details, weak)))
+        cells = {name: _convert_cell(name, row[name], words) for name in columns}
+        for name in limits.list_columns(table, row):
+            if cells.get(name) is not None:
+                cells[name] = MarkedCell(cells[name])
+        yield list(cells.values())
 
 
 def _convert_cell(column: str, text: str, words: Mapping[str, str]) -> object:

@@ -6,13 +6,16 @@ const TEXTS = {
   print: ["Print", "In"],
   waiting: ["NOT VERIFIED YET: select the audit file", "CHƯA KIỂM CHỨNG: hãy chọn tệp kiểm toán"],
   waitingDetail: [
-    "A browser can read only the files that you select. The page then checks every row against the signed ledger. The check proves times, events, DocumentIds, office codes and digests. Names, subjects and present states remain the operator's statement.",
-    "Trình duyệt chỉ đọc được tệp do người dùng chọn. Sau đó trang sẽ đối chiếu từng dòng với sổ cái đã ký để chứng minh thời điểm, sự kiện, mã văn bản, mã cơ quan và mã băm. Tên, trích yếu và trạng thái hiện tại chỉ là xác nhận của đơn vị vận hành."],
+    "A browser can read only the files that you select. The page then compares the rows with the signed ledger, and shows them.",
+    "Trình duyệt chỉ đọc được những tệp do bạn chọn. Sau khi chọn, trang sẽ đối chiếu dữ liệu với sổ cái đã ký và hiển thị kết quả."],
   checking: ["Verifying…", "Đang kiểm chứng…"],
-  invalid: ["The audit file is NOT valid", "Tệp kiểm toán KHÔNG hợp lệ"],
   unverified: ["NOT VERIFIED", "CHƯA KIỂM CHỨNG"],
-  unsupported: ["This browser cannot verify signatures or unpack files. Use a current one, or run “axis audit verify”.",
-    "Trình duyệt này không kiểm chứng được chữ ký hoặc không giải nén được. Hãy dùng trình duyệt mới hơn hoặc chạy lệnh “axis audit verify”."],
+  passedWithoutWorkbook: ["No difference was found, but the workbook was not checked", "Không phát hiện sai lệch, nhưng bảng tính chưa được kiểm tra"],
+  rowsWithoutWorkbook: [
+    "The CSV rows match the signed ledger, except where a limit below applies. This page did NOT check the workbook audit.xlsx. Read the verified rows on this page, or check the workbook with “axis audit verify”.",
+    "Dữ liệu trong các tệp CSV khớp với sổ cái đã ký, trừ những nội dung chưa kiểm tra nêu bên dưới. Trang này KHÔNG kiểm tra bảng tính audit.xlsx. Hãy đọc dữ liệu đã kiểm chứng ngay trên trang, hoặc kiểm tra bảng tính bằng lệnh “axis audit verify”."],
+  unreadable: ["{path} was changed, moved or deleted after you selected it. Select it again.",
+    "Tệp {path} đã bị sửa, di chuyển hoặc xóa sau khi được chọn. Hãy chọn lại."],
   needsCommand: ["{path} is too large for a browser, or has another format. Run “axis audit verify FILE --key axis.vkey”, and name what you compare with --with.",
     "{path} quá lớn đối với trình duyệt hoặc có định dạng khác. Hãy chạy lệnh “axis audit verify FILE --key axis.vkey” và nêu tài liệu đối chiếu bằng --with."],
   oneFile: ["Select one audit file at a time. Select the file before it in the series under 3.",
@@ -25,20 +28,30 @@ const TEXTS = {
   selectReferences: ["3. What you got elsewhere: checkpoints, receipts, the earlier audit file or ledger copies (ZIP)",
     "3. Tài liệu đối chiếu lấy từ nguồn khác: điểm kiểm tra, biên nhận, tệp kiểm toán trước hoặc bản sao sổ cái (ZIP)"],
   staysLocal: ["Files are checked on this computer and are not sent anywhere.", "Tệp được kiểm tra ngay trên máy tính này, không gửi đi nơi khác."],
-  proven: ["Proven", "Đã chứng minh"],
-  unproven: ["Not proven", "Chưa chứng minh"],
+  verifiedRows: ["Verified rows", "Dữ liệu đã kiểm chứng"],
+  table: ["Table", "Bảng"],
+  search: ["Show only rows with this text (press Enter)", "Chỉ hiện các dòng có nội dung sau (nhấn Enter)"],
+  shownRows: ["{count} of {size} rows are shown.", "Đang hiện {count} trong {size} dòng."],
+  firstRows: ["The page can show and search only the first {count} of the {size} verified rows. The CSV files have all of them.",
+    "Trang chỉ hiển thị và tìm được trong {count} dòng đầu của {size} dòng đã kiểm chứng. Các tệp CSV có đầy đủ dữ liệu."],
+  moreRows: ["Show more", "Xem thêm"],
+  "column:recipient": ["Recipient's code, as addressed", "Mã nơi nhận ghi trong gói tin"],
+  "column:document_id": ["DocumentId", "Mã định danh văn bản"],
+  "column:status_label": ["Status", "Trạng thái xử lý"],
   totals: ["Totals", "Số liệu tổng hợp"],
-  stated: ["Totals, as the operator states them", "Số liệu tổng hợp do đơn vị vận hành cung cấp"],
+  statedTotals: ["Totals, as the operator states them", "Số liệu tổng hợp do đơn vị vận hành tự khai"],
   limitCode: [
     "A page cannot vouch for its own program. In a dispute, use the verifier page from the manual or “axis audit verify”, from a source that you trust. Only the command verifies cosignatures and timestamps.",
     "Trang không thể tự bảo đảm cho chương trình của chính nó. Khi có tranh chấp, hãy dùng trang kiểm chứng kèm tài liệu hướng dẫn hoặc lệnh “axis audit verify”, lấy từ nguồn tin cậy. Chỉ lệnh này mới kiểm chứng chữ ký chứng kiến và dấu thời gian."],
 };
 /** These errors leave open whether the audit file is valid. */
-const UNDECIDED = ["unsupported", "oneFile", "needsCommand", "audit.not-a-reference", "audit.other-ledger", "audit.not-an-export"];
+const UNDECIDED = ["insecureOrigin", "oldBrowser", "unreadable", "oneFile", "needsCommand", "audit.not-a-reference", "audit.other-ledger", "audit.not-an-export"];
+
+const formatLocalTime = (text) => text.replace(/^(\d{4})-(\d\d)-(\d\d)( [\d:]{8})?$/, pick(["$&", "$3/$2/$1$4"]));
 
 function tell([name, values = {}]) {
   const show = (key, value) => (typeof value === "number" && key !== "log" ? formatNumber(value)
-    : typeof value === "string" ? value.replace(/^(\d{4})-(\d\d)-(\d\d)( [\d:]{8})?$/, pick(["$&", "$3/$2/$1$4"])) : value);
+    : typeof value === "string" ? formatLocalTime(value) : value);
   return say(name, Object.fromEntries(Object.entries(values).map(([key, value]) => [key, isolate(show(key, value))])));
 }
 
@@ -47,7 +60,7 @@ function describeSelection(manifest) {
   const describeBound = (at, days) => (toLocalTime(at).endsWith("00:00:00")
     ? toLocalTime(new Date(Date.parse(at) - days * DAY_MS).toISOString()).slice(0, 10) : toLocalTime(at));
   const period = { since: since > "1970" ? describeBound(since, 0) : say("start"), until: until < "9998" ? describeBound(until, 1) : say("end") };
-  const parts = Object.entries(filters).map(([key, value]) => `${pick(TEXTS[`filter:${key}`] ?? [key, key])}: ${value}`);
+  const parts = Object.entries(filters).sort().map(([key, value]) => `${pick(TEXTS[`filter:${key}`] ?? [key, key])}: ${value}`);
   const stated = after ? ["after", { time: toLocalTime(after.cutoff) }] : ["period", period];
   return [
     manifest.created_at < until ? ["cut", { period: tell(stated), time: toLocalTime(manifest.created_at) }] : stated,
@@ -56,40 +69,49 @@ function describeSelection(manifest) {
   ];
 }
 
-const listOmissions = (manifest) => [
-  ...listGaps(manifest).map(({ time, facts }) => [facts.dismissed ? "dismissal" : "gap",
-    { known: facts.known, since: toLocalTime(facts.since), until: toLocalTime(time) }]),
-  manifest.unsigned && ["unsigned", { count: manifest.unsigned }],
-  isFiltered(manifest) && ["no-records"],
-  ...manifest.omitted_sheets.map((table) => ["no-sheet", { table }]),
-];
+function explain(code, facts) {
+  return [code, `hint:${code}`].filter((name) => name in TEXTS || name in SHARED_TEXTS).map((name) => {
+    const [first, ...rest] = tell([name, facts]);
+    return [first.charAt(0).toUpperCase() + first.slice(1), rest, name.includes(".") && "."];
+  });
+}
+
+/** Renders the three questions, each with its answer and the reason. */
+const renderAnswers = (answers) => element("ul", { class: "answers" }, answers.map(([question, answer, reason]) =>
+  element("li", { id: question, "data-answer": answer }, element("strong", {}, say(`question:${question}`), " ", say(answer), "."), element("span", {}, reason))));
 
 class AuditPage {
   constructor() {
     this.verdict = this.error = null;
     this.isBusy = false;
     this.progress = element("progress", { "aria-labelledby": "verdict-title" });
-    const onchange = () => this.verify();
+    const onSelection = () => this.isBusy || this.verify();
     this.inputs = {
-      selectFile: element("input", { id: "archive", type: "file", multiple: "", onchange }),
+      selectFile: createFileField("archive", onSelection),
       enterFingerprint: element("input", { id: "published", spellcheck: "false", autocomplete: "off", oninput: () => this.drawBanner() }),
-      selectReferences: element("input", { id: "references", type: "file", multiple: "", onchange }),
+      selectReferences: createFileField("references", onSelection),
     };
     this.banner = element("div", { id: "verdict", role: "status" });
+    this.details = element("div", {});
   }
 
   async verify() {
     const selected = [...this.inputs.selectFile.files], pace = createPacer((fraction) => (this.progress.value = fraction));
+    const others = [...this.inputs.selectReferences.files];
     this.verdict = this.error = null;
     this.isBusy = selected.length > 0;
     this.draw();
     if (!this.isBusy) return;
     try {
-      check(typeof DecompressionStream === "function" && (await supportsEd25519()), "unsupported");
+      const problem = await findBrowserProblem();
+      check(!problem, problem);
       check(selected.length === 1 || !selected.every(({ name }) => /\.zip$/i.test(name)), "oneFile");
-      const references = await Promise.all([...this.inputs.selectReferences.files].map(loadReferences));
-      const verdict = await judgeArchive(await FileSet.open(selected, "manifest.json"), references.flat(), pace);
-      [describeSelection, listOmissions].forEach((describe) => describe(verdict.manifest)); // they must not fail later
+      for (const file of [...selected, ...others].filter(({ name }) => !LITTER.test(name))) {
+        await readBytes(file.slice(0, 1)).catch(() => check(false, "unreadable", { path: file.name }));
+      }
+      const references = await Promise.all(others.map(loadReferences));
+      const verdict = await judgeArchive(await FileSet.open(selected), references.flat(), pace);
+      describeSelection(verdict.manifest); // it must not fail later
       this.verdict = verdict;
     } catch (error) {
       this.error = error instanceof AuditError ? error : new AuditError("audit.file-malformed", { path: selected[0].name });
@@ -98,40 +120,60 @@ class AuditPage {
     this.draw();
   }
 
-  /** Returns the state, the title and the sentences of the banner. */
+  /** Returns the state, the title and the content of the banner. */
   getBanner() {
-    const explain = (code, facts) => [code, `hint:${code}`].filter((name) => name in TEXTS).map((name) => {
-      const [first, ...rest] = tell([name, facts]);
-      return [first.charAt(0).toUpperCase() + first.slice(1), rest, name.includes(".") && "."];
-    });
-    const { verdict, error } = this, entered = readFingerprint(this.inputs.enterFingerprint.value);
+    const { verdict, error } = this, paragraphs = (...lines) => lines.map((each) => element("p", {}, each));
     if (this.isBusy) return ["checking", "checking", this.progress];
-    if (error) return [...Array(2).fill(UNDECIDED.includes(error.message) ? "unverified" : "invalid"), ...explain(error.message, error.facts)];
-    if (!verdict) return ["unverified", "waiting", say("waitingDetail")];
-    const fingerprint = verdict.key.fingerprint.match(/..../g).join(" ");
-    if (entered.length < 64) return ["unverified", "noKey", say("noKeyDetail")];
-    if (!verdict.key.trusted.has(entered)) return ["unverified", "unverified", ...explain("audit.other-key", { fingerprint })];
-    return [verdict.doubts.length ? "unverified" : "valid", verdict.state, ...[...verdict.doubts, ["key", { key: fingerprint }]].map(tell)];
+    if (error && UNDECIDED.includes(error.message)) {
+      const advice = error.message in SHARED_TEXTS && say("useCommand", { command: "axis audit verify" });
+      return ["unverified", "unverified", paragraphs(...explain(error.message, error.facts), advice)];
+    }
+    if (error) {
+      const [reason, hint] = explain(error.message, error.facts);
+      const answers = Object.entries(SETTINGS.failedQuestions).map(([question, codes]) =>
+        (codes.split(" ").includes(error.message) ? [question, "no", reason] : [question, "not-checked", say("stopped")]));
+      return ["invalid", "invalid", answers.some(([, answer]) => answer === "no") ? renderAnswers(answers) : paragraphs(reason), paragraphs(hint)];
+    }
+    if (!verdict) return ["unverified", "waiting", paragraphs(say("waitingDetail"))];
+    const entered = verdict.key.compare(this.inputs.enterFingerprint.value), fingerprint = verdict.key.fingerprint.match(/..../g).join(" ");
+    if (entered === "otherKey") return ["unverified", "unverified", paragraphs(...explain("audit.other-key", { fingerprint }))];
+    if (entered !== "sameKey") return ["unverified", entered, paragraphs(say(`${entered}Detail`))];
+    return [
+      verdict.headline.startsWith("passed") ? "valid" : "unverified", verdict.headline,
+      renderAnswers(verdict.answers.map(([question, answer, reason]) => [question, answer, tell(reason)])),
+      this.renderSelection(verdict.manifest), paragraphs(tell(["key", { key: fingerprint }])),
+      element("h3", {}, say("limits")), element("ul", { id: "unproven" }, verdict.listLimits().map((each) => element("li", {}, tell(each)))),
+    ];
+  }
+
+  renderSelection(manifest) {
+    return element("div", { id: "selection" }, describeSelection(manifest).map((line) => element("p", {}, tell(line))));
   }
 
   drawBanner() {
-    const [state, title, ...sentences] = this.getBanner();
-    Object.assign(this.banner.dataset, { state, title, code: this.error?.message ?? "" });
-    this.banner.replaceChildren(element("h2", { id: "verdict-title" }, say(title)), ...sentences.map((each) => element("p", {}, each)));
-    if (this.findings) this.findings.hidden = title !== this.verdict.state;
+    const [state, title, ...content] = this.getBanner(), { verdict } = this, isJudged = title === verdict?.headline;
+    Object.assign(this.banner.dataset, { state, title: isJudged ? verdict.state : title, code: this.error?.message ?? "" });
+    this.banner.replaceChildren(element("div", {}, element("h2", { id: "verdict-title" }, say(title)), content));
+    // Until the key is confirmed, everything is the operator's statement.
+    const manifest = verdict?.manifest ?? (this.inputs.selectFile.files.length ? null : SETTINGS.manifest);
+    const totals = Object.keys(TEXTS).filter((name) => name.startsWith("total:")).map((name) => name.slice("total:".length));
+    this.details.replaceChildren(element("div", {}, manifest && [
+      !isJudged && this.renderSelection(manifest),
+      element("h3", {}, say(isJudged ? "totals" : "statedTotals")),
+      element("dl", { id: "totals" }, totals.map((name) => element("div", {}, element("dt", {}, say(`total:${name}`)),
+        element("dd", {}, formatNumber(manifest.totals[name] ?? 0), isJudged && SETTINGS.statedTotals.includes(name) && " *")))),
+      isJudged && [note(say("legend")), verdict.view.render()],
+    ]));
   }
 
   draw() {
-    const { verdict } = this, manifest = verdict?.manifest ?? (this.inputs.selectFile.files.length ? null : SETTINGS.manifest);
-    const list = (title) => [element("h3", {}, say(title)), element("ul", { id: title }, verdict[title].filter(Boolean).map((each) => element("li", {}, tell(each))))];
-    const totals = Object.keys(TEXTS).filter((name) => name.startsWith("total:"));
+    const manifest = this.verdict?.manifest ?? (this.inputs.selectFile.files.length ? null : SETTINGS.manifest);
     const switchLanguage = () => {
       language = language === "vi" ? "en" : "vi";
       this.draw();
       document.getElementById("language").focus();
     };
     document.documentElement.lang = language;
-    this.findings = verdict && element("section", {}, list("proven"), list("unproven"));
     this.inputs.selectFile.disabled = this.inputs.selectReferences.disabled = this.isBusy;
     this.drawBanner();
     document.body.replaceChildren(
@@ -141,14 +183,10 @@ class AuditPage {
           element("button", { type: "button", id: "language", onclick: switchLanguage }, say("otherLanguage")),
           element("button", { type: "button", onclick: () => window.print() }, say("print")))),
       element("main", {},
-        manifest && element("div", { id: "selection" }, describeSelection(manifest).map((line) => element("p", {}, tell(line)))),
         this.banner,
-        manifest && listOmissions(manifest).filter(Boolean).map((line) => element("p", { class: "warning" }, tell(line))),
         element("div", { class: "screen-only" },
           Object.entries(this.inputs).map(([name, input]) => element("label", {}, say(name), input)), note(say("staysLocal"))),
-        this.findings,
-        manifest && [element("h3", {}, say(verdict ? "totals" : "stated")), element("dl", { id: "totals" }, totals.map((name) =>
-          element("div", {}, element("dt", {}, say(name)), element("dd", {}, formatNumber(manifest.totals[name.slice(6)] ?? 0)))))],
+        this.details,
         element("p", { class: "limits" }, say("limitCode"))));
   }
 }

@@ -22,7 +22,8 @@ const isZip = async (file) => toHex(await readBytes(file.slice(0, 2))) === "504b
 
 /** The files in a ZIP file, also below one folder, or several selected files. */
 class FileSet {
-  static async open(selected, marker) {
+  static async open(selected) {
+    selected = selected.length > 1 ? selected.filter(({ name }) => !LITTER.test(name)) : selected;
     const [file] = selected, set = new FileSet();
     Object.assign(set, { name: file.name, files: new Map() });
     if (selected.length > 1 || !(await isZip(file))) {
@@ -31,8 +32,8 @@ class FileSet {
     }
     const listed = await listZipEntries(file).catch(() => check(false, "audit.not-an-export", { path: file.name }));
     const entries = listed.filter(({ name }) => !LITTER.test(name));
-    const top = entries.find(({ name }) => name === marker) ?? entries.find(({ name }) => name.endsWith(`/${marker}`));
-    const prefix = top?.name.slice(0, -marker.length) ?? "";
+    const top = entries.find(({ name }) => name === "manifest.json") ?? entries.find(({ name }) => name.endsWith("/manifest.json"));
+    const prefix = top?.name.slice(0, -"manifest.json".length) ?? "";
     for (const entry of entries) {
       const path = entry.name.slice(prefix.length);
       check(entry.name.startsWith(prefix) && !set.files.has(path), "audit.file-unlisted", { path: entry.name });

@@ -64,6 +64,11 @@ async function verifyArchive(files, wanted, pace) {
   check(files.files.has("manifest.json"), "audit.not-an-export", { path });
   const bytes = await files.read("manifest.json"), manifest = JSON.parse(toText(bytes));
   check(manifest.kind === ARCHIVE_KIND && files.size <= MAX_UNPACKED_BYTES, "needsCommand", { path });
+  // Times are compared as texts, so another spelling could select other rows than it seems to.
+  const { since, until, created_at: createdAt, after } = manifest;
+  for (const time of [since, until, createdAt, ...(after ? [after.since, after.until, after.cutoff] : [])]) {
+    check(time.length === 24 && new Date(time).toISOString() === time, "audit.export-damaged", { path: "manifest.json" });
+  }
   // 1. The ledger key has signed each log, and each log's first entry is in that log.
   const key = new LedgerKey(manifest.key.split("\n").slice(0, 1), true), [name] = key.ids.keys();
   const checkpoints = new Map();
@@ -74,10 +79,10 @@ async function verifyArchive(files, wanted, pace) {
     await key.openCheckpoint(note).catch(() => check(false, "audit.proof-invalid", { log }));
     checkpoints.set(log, checkpoint);
   }
-  const archive = { manifest, key, name, checkpoints, marks: new Map(), rows: new RowChecker(files, manifest), first: null, last: [0, 0], supports: [] };
+  const archive = { manifest, digest: hashToHex(bytes), key, name, checkpoints, marks: new Map(), rows: new RowChecker(files, manifest), first: null, last: [0, 0], supports: [] };
   for (const { note, entry, path } of manifest.logs) requireInclusion(archive, { log: parseCheckpoint(note).log, index: 0, entry, path });
   // 2. It vouches for the manifest, and the manifest for all other files.
-  check(await isVouchedFor(files, archive, hashToHex(bytes)).catch(() => false), "audit.export-damaged", { path: "manifest.json" });
+  check(await isVouchedFor(files, archive).catch(() => false), "audit.export-damaged", { path: "manifest.json" });
   let done = 0;
   const total = files.size + (files.files.get("proofs.jsonl")?.length ?? 0) * 4;
   for (const [path, digest] of Object.entries(manifest.files)) {
@@ -102,7 +107,7 @@ async function verifyArchive(files, wanted, pace) {
   return archive;
 }
 
-async function isVouchedFor(files, { key, name }, digest) {
+async function isVouchedFor(files, { key, name, digest }) {
   if (files.files.has(RECEIPT_FILE)) {
     const bytes = await files.read(RECEIPT_FILE), { origin } = parseCheckpoint(toText(bytes).split("\n\n").slice(1).join("\n\n"));
     if (getLedgerName(origin) === getLedgerName(name)) key.ids.set(origin, ""); // it may be of the next year

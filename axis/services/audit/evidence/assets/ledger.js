@@ -32,21 +32,31 @@ function ensure(condition, problem, file) {
   if (!condition) throw new EvidenceError(problem, file);
 }
 
-async function supportsEd25519() {
+/** Returns the key in TEXTS that says why this browser cannot verify, or null if it can. */
+async function findBrowserProblem() {
+  if (!isSecureContext) return "insecureOrigin";
   try {
+    new DecompressionStream("deflate-raw");
     await crypto.subtle.importKey("raw", fromHex(RFC_8032_KEY), ED25519, false, ["verify"]);
-    return true;
+    return null;
   } catch {
-    return false;
+    return "oldBrowser";
   }
 }
 
 const toFingerprint = (key) => hashToHex(fromHex(SPKI_PREFIX), key).toUpperCase();
 
-/** Returns the digits of a typed fingerprint, or the fingerprint of a pasted verifier key. */
-function readFingerprint(text) {
+/**
+ * Returns the fingerprint of a verifier key in a text, or else the readings of its one fingerprint.
+ * A number beside the fingerprint can pass for a group of it, so there may be several readings.
+ */
+function readFingerprints(text) {
   const key = text.match(/\+[0-9a-f]{8}\+([A-Za-z0-9+/]{44})/);
-  return key ? toFingerprint(fromBase64(key[1]).subarray(1)) : text.replace(/[\s:-]/g, "").toUpperCase();
+  if (key) return [toFingerprint(fromBase64(key[1]).subarray(1))];
+  const words = ` ${text.replace(/\p{Cf}/gu, "").normalize("NFKC")} `.replace(/[^\p{L}\p{N}]+/gu, " ").toUpperCase();
+  const digits = "((?:[0-9A-F] ?){63}[0-9A-F])(?= )";
+  const find = (pattern) => [...words.matchAll(new RegExp(pattern, "g"))].map((match) => match[1].replaceAll(" ", ""));
+  return new Set(find(` ${digits}`)).size === 1 ? find(` (?=${digits})`) : [];
 }
 
 /** The ledger's key. The logs of all years have the same key under different names. */
@@ -62,6 +72,13 @@ class LedgerKey {
     this.trusted = new Set([this.fingerprint]); // also the keys that have handed over to this one
     this.canVerify = canVerify;
     this.checkpoints = new Map();
+  }
+
+  /** Returns the key in TEXTS for what a reader has entered: nothing, or which fingerprint. */
+  compare(entered) {
+    const found = readFingerprints(entered);
+    if (!found.length) return entered.trim() ? "noFingerprint" : "noKey";
+    return found.some((each) => this.trusted.has(each)) ? "sameKey" : "otherKey";
   }
 
   async hasSigned(text, signature, publicKey = this.publicKey) {

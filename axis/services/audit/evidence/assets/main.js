@@ -1,16 +1,14 @@
 // Runs the verification and decides what the banner says. Only `getVerdict` can report success.
 
-const FINGERPRINT_DIGITS = 64;
-
 class EvidencePage {
   constructor() {
     this.evidence = null; // the facts, once the page has passed every check that can run
     this.error = null;
-    this.isSupported = true;
+    this.browserProblem = null;
     this.isBusy = true;
     this.selection = null; // the result for the selected files
     this.selectionError = null;
-    this.entered = ""; // the fingerprint that the reader has typed
+    this.entered = ""; // the text in the field for the fingerprint
     this.views = [];
     this.banner = element("div", { id: "verdict", role: "status" });
     this.progress = element("progress", { "aria-labelledby": "verdict-title" });
@@ -21,8 +19,8 @@ class EvidencePage {
     this.draw();
     try {
       const canUnpack = typeof DecompressionStream === "function";
-      this.isSupported = canUnpack && (await supportsEd25519());
-      if (canUnpack) this.evidence = await verifyPage(page, this.isSupported, this.pace);
+      this.browserProblem = await findBrowserProblem();
+      if (canUnpack) this.evidence = await verifyPage(page, !this.browserProblem, this.pace);
       this.views = this.evidence?.packages.map((item) => new PackageView(item, this.evidence.statement)) ?? [];
       this.isBusy = false;
       this.draw();
@@ -55,9 +53,14 @@ class EvidencePage {
     const explain = (error) => say(error.message, { file: isolate(error.file) });
     if (this.isBusy) return ["checking", "checking", this.progress];
     if (this.error) return ["invalid", "invalid", explain(this.error), say("invalidAdvice")];
-    if (!this.isSupported) return ["unverified", "unsupported", say("unsupportedDetail")];
+    if (this.browserProblem) {
+      const advice = say("useCommand", { command: "axis evidence verify" });
+      return ["unverified", "unsupported", say("unsupportedDetail"), say(this.browserProblem), advice];
+    }
     if (this.selectionError) return ["invalid", "mismatch", explain(this.selectionError)];
-    if (this.entered.length >= FINGERPRINT_DIGITS && !this.evidence.key.trusted.has(this.entered)) {
+    const entered = this.evidence.key.compare(this.entered);
+    if (entered === "noFingerprint") return ["unverified", entered, say("noFingerprintDetail")];
+    if (entered === "otherKey") {
       // A page cannot know of later key changes, so it cannot tell a newer key from a foreign one.
       return ["unverified", "otherKey", say("otherKeyDetail", { time: formatTime(this.evidence.statement.created_at) })];
     }
@@ -72,7 +75,7 @@ class EvidencePage {
 
   drawBanner() {
     const [state, title, ...sentences] = this.getVerdict();
-    const fingerprint = this.isSupported && this.evidence?.key.fingerprint;
+    const fingerprint = !this.browserProblem && this.evidence?.key.fingerprint;
     this.banner.dataset.state = state;
     // A browser refuses a changed style sheet, and the banner must be red even then.
     this.banner.style.cssText = state === "invalid" ? "background: #b3141c; color: #fff" : "";
@@ -82,7 +85,7 @@ class EvidencePage {
       fingerprint && element("p", { class: "key" }, element("strong", {}, say("fingerprint")),
         element("code", { id: "fingerprint" }, joinNodes(
           fingerprint.match(/.{16}/g).map((row) => element("span", {}, row.match(/..../g).join(" "))), " ")),
-        say(this.evidence.key.trusted.has(this.entered) ? "sameKey" : "compare"))));
+        say(this.evidence.key.compare(this.entered) === "sameKey" ? "sameKey" : "compare"))));
   }
 
   draw() {
@@ -96,7 +99,7 @@ class EvidencePage {
         say("unsigned", { count: formatNumber(statement.unsigned_entries) })),
       (statement.gaps ?? []).map((gap) => element("p", { class: "warning" }, pick(gap))),
       renderOutcomes(this.evidence, selected),
-      this.isSupported && this.renderChecks(),
+      !this.browserProblem && this.renderChecks(),
       this.views.map((view) => view.render(selected)),
       this.renderLimits(statement),
     ]));
@@ -122,15 +125,15 @@ class EvidencePage {
 
   renderChecks() {
     const oninput = (event) => {
-      this.entered = readFingerprint(event.target.value);
+      this.entered = event.target.value;
       this.drawBanner();
     };
-    const onchange = (event) => this.isBusy || this.select(event.target);
+    const onSelection = (field) => this.isBusy || !field.files.length || this.select(field);
     return element("section", { class: "checks screen-only", "aria-label": pick(TEXTS.checks) },
       element("label", {}, say("enterFingerprint"),
         element("input", { id: "published", value: this.entered, spellcheck: "false", autocomplete: "off", oninput })),
       element("label", {}, say("selectFiles"),
-        element("input", { id: "selection", type: "file", multiple: "", onchange }), note(say("staysLocal"))));
+        createFileField("selection", onSelection), note(say("staysLocal"))));
   }
 
   renderLimits({ seal_subject: subject }) {

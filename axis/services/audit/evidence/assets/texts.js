@@ -28,9 +28,7 @@ const TEXTS = {
     "Hãy kiểm tra lại mã đã nhập. Trục có thể đã thay khóa sau khi lập trang này ({time}). Hãy nhập mã vân tay mà đơn vị vận hành công bố cho thời điểm đó, hoặc đề nghị cấp lại chứng cứ. Nếu đơn vị vận hành chưa từng công bố mã vân tay dưới đây thì chứng cứ này không do Trục đó lập. Không sử dụng trang này khi hai mã chưa trùng nhau."],
   unsupported: ["NOT VERIFIED: this browser cannot verify the evidence",
     "CHƯA KIỂM CHỨNG: trình duyệt này không kiểm chứng được chứng cứ"],
-  unsupportedDetail: [
-    "Nothing on this page has been verified. Open it in a current version of Chrome, Edge, Firefox or Safari, or run “axis evidence verify”.",
-    "Mọi nội dung trên trang này đều chưa được kiểm chứng. Hãy mở trang bằng phiên bản mới của Chrome, Edge, Firefox, Safari hoặc chạy lệnh “axis evidence verify”."],
+  unsupportedDetail: ["Nothing on this page has been verified.", "Mọi nội dung trên trang này đều chưa được kiểm chứng."],
   badPage: ["The page was changed after it was created. Saving it from a browser also changes it.",
     "Trang này đã bị thay đổi sau khi lập. Việc lưu lại trang từ trình duyệt cũng làm thay đổi trang."],
   badCheckpoint: ["The checkpoint in {file} is not signed with the ledger key.",
@@ -60,7 +58,7 @@ const TEXTS = {
   unsigned: ["The latest events ({count}) are missing because they had not been signed yet. Ask for a new evidence file.",
     "Còn {count} sự kiện mới nhất chưa được ký sổ cái nên chưa có trong gói. Hãy đề nghị lập lại gói chứng cứ."],
 
-  summary: ["Summary stated by the axis.", "Tóm tắt do Trục xác nhận."],
+  summary: ["Summary stated by the axis.", "Tóm tắt do Trục tự khai."],
   summarySource: [
     "The page verifies that the axis signed it, but does not derive it from the receipts. The verified events follow below.",
     "Trang chỉ kiểm chứng chữ ký của Trục trên phần này, không tự suy ra từ biên nhận. Các sự kiện đã kiểm chứng ở bên dưới."],
@@ -100,7 +98,7 @@ const TEXTS = {
     "Tệp đã giải nén này chỉ được kiểm tra khi chọn tệp trên trang."],
   unwrapped: [
     "This is the digest of the ZIP wrapper that was sent. The axis states that the file in it has the SHA-256 {sha256}; “axis evidence verify” checks that.",
-    "Đây là mã băm của tệp ZIP bọc ngoài khi gửi. Trục xác nhận tệp bên trong có mã băm SHA-256 {sha256}; lệnh “axis evidence verify” kiểm chứng điều này."],
+    "Đây là mã băm của tệp ZIP bọc ngoài khi gửi. Theo Trục, tệp bên trong có mã băm SHA-256 {sha256}; lệnh “axis evidence verify” kiểm chứng điều này."],
   "omitted:quarantined": ["Not unpacked: the file was blocked or flagged as possibly harmful.",
     "Không trích xuất: tệp đã bị chặn hoặc bị đánh dấu là có thể gây hại."],
   "omitted:purged": ["Not included: the content was deleted at the end of its retention period. You can still select a copy to compare it.",
@@ -142,7 +140,7 @@ const TEXTS = {
     "Sự kiện, thời điểm và mã định danh được lấy từ biên nhận của sổ cái và được kiểm chứng mỗi lần mở trang. Thời điểm được ghi theo đồng hồ của Trục. “Đã nhận” nghĩa là hệ thống của nơi nhận đã xác nhận, không có nghĩa là đã có người đọc văn bản."],
   limitStatement: [
     "The summary, office names, subjects, reasons, file names, the request to which an answer belongs, and the completeness of the history are stated by the axis, which signed this page with the ledger key. The PDF signatures were checked by the axis; the page verifies the recorded result. It does not verify timestamps or witnesses' signatures.",
-    "Phần tóm tắt, tên cơ quan, trích yếu, lý do, tên tệp, việc mỗi phản hồi thuộc yêu cầu nào và tính đầy đủ của diễn biến do Trục xác nhận bằng việc ký trang này với khóa sổ cái. Chữ ký số trong tệp PDF do Trục kiểm tra; trang này kiểm chứng kết quả đã ghi sổ. Trang không kiểm chứng dấu thời gian và chữ ký của bên chứng kiến."],
+    "Phần tóm tắt, tên cơ quan, trích yếu, lý do, tên tệp, việc mỗi phản hồi thuộc yêu cầu nào và tính đầy đủ của diễn biến do Trục tự khai trong trang này và ký bằng khóa sổ cái. Chữ ký số trong tệp PDF do Trục kiểm tra; trang này kiểm chứng kết quả đã ghi sổ. Trang không kiểm chứng dấu thời gian và chữ ký của bên chứng kiến."],
   limitOneTimeSeal: [
     "The container is sealed with a one-time key that the ledger key vouches for. This shows which axis made it. It is not a signature with a certificate from a licensed certificate authority.",
     "Gói chứng cứ được niêm phong bằng khóa dùng một lần, có xác nhận của khóa sổ cái. Niêm phong này cho biết gói do Trục nào lập, không phải là chữ ký số bằng chứng thư số do tổ chức chứng thực cấp."],

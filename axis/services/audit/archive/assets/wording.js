@@ -1,0 +1,79 @@
+// Compares labels and sentences with their values. wording.py and action_texts.py do the same.
+
+const CODE_MARK = "\ud800"; // it encloses each code in an expected sentence
+const OUTPUT_OPTIONS = ["csv", "table", "no_pager"], MAX_VALUES = 10;
+const ARGUMENT_ALIASES = { office: ["code", "codes", "office"], system: ["system_id", "system"] };
+/** What Python takes for white space. */
+const SPACES = /[\t-\r\x1c-\x20\x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]+/g;
+const collapseSpaces = (text) => text.replace(SPACES, " ").replace(/^ | $/g, "");
+const getOwn = (table, key) => (Object.hasOwn(table, key) ? table[key] : undefined);
+
+const getLabels = (column, value) => getOwn(SETTINGS.labels[column], value) ?? [value, value];
+const isLabelOf = (label, column, value) => getLabels(column, value).includes(label);
+
+/** `side` is 0 for Vietnamese and 1 for English. */
+function getArgumentLabel(name, side) {
+  const found = Object.entries(SETTINGS.argumentLabels).find(([names]) => names.split(" ").includes(name));
+  return (found?.[1][side] ?? name.replaceAll("_", " ")).toLowerCase();
+}
+
+function describeArgument(name, value) {
+  if (value?.constructor === Object) {
+    value = value.path || Object.keys(value).sort().map((key) => `${key} ${describeArgument("", value[key])}`);
+  }
+  if (Array.isArray(value)) {
+    const texts = value.slice(0, MAX_VALUES).map((each) => describeArgument(name, each));
+    return texts.join(", ") + (value.length > MAX_VALUES ? ` … (${value.length})` : "");
+  }
+  const text = value === true ? "" : value === false ? "False" : String(value ?? "None");
+  const mark = (code) => CODE_MARK + code + CODE_MARK;
+  if (text && /^(system|link)/.test(name)) return mark(text);
+  return new RegExp(`^(${SETTINGS.officeArguments})$`).test(name) ? text.replace(/[\p{L}\p{N}_.-]+/gu, mark) : text;
+}
+
+function formatChange({ who, command, why, approved_by: approver, failure }, pairs, side) {
+  const shown = pairs.filter(([name, value]) => !OUTPUT_OPTIONS.includes(name) && !(name === "recorded_by" && value === who));
+  const values = new Map(shown.map(([name, value]) => [name, describeArgument(name, value)]));
+  const variant = [...values.keys()].find((name) => getOwn(SETTINGS.actions, `${command}+${name}`));
+  const templates = getOwn(SETTINGS.actions, variant ? `${command}+${variant}` : command) ?? ["chạy lệnh {command}", "ran the command {command}"];
+  const action = templates[side].replace(/\{(\w+)\}/g, (_, placeholder) => {
+    const name = (ARGUMENT_ALIASES[placeholder] ?? [placeholder]).find((each) => values.has(each));
+    const text = values.get(name) ?? (placeholder === "command" ? command : "");
+    values.delete(name);
+    return text;
+  });
+  values.delete(variant);
+  const details = [...values].map(([name, text]) => getArgumentLabel(name, side) + (text && `: ${text}`)).join("; ");
+  const attempt = failure && [`KHÔNG HOÀN TẤT (${failure}). Thao tác đã thử: `, `NOT COMPLETED (${failure}). The attempt was: `][side];
+  const parts = [
+    `${attempt}${who} ${["đã ", ""][side]}${collapseSpaces(action)}${details && ` (${details})`}`,
+    why && `${["Lý do", "Reason"][side]}: ${collapseSpaces(why).replace(/\.$/, "")}`,
+    approver && `${["Người phê duyệt:", "Approved by"][side]} ${approver}`,
+  ];
+  return collapseSpaces(`${parts.filter(Boolean).join(". ")}.`);
+}
+
+/** Returns whether a text equals an expected sentence, in which any name may precede a code. */
+function matchWithNames(text, expected) {
+  let ends = [0]; // the lengths of the text's prefixes that match the pieces so far
+  expected.split(/\ud800/u).forEach((piece, place) => {
+    const next = new Set(ends.filter((end) => text.startsWith(piece, end)).map((end) => end + piece.length));
+    const named = ` (${piece})`;
+    let at = place % 2 && ends.length ? text.indexOf(named, ends[0]) : -1;
+    for (; at >= 0; at = text.indexOf(named, at + named.length)) next.add(at + named.length);
+    ends = [...next].sort((a, b) => a - b);
+  });
+  return ends.includes(text.length);
+}
+
+function hasTrueDescription(change) {
+  const text = change.description;
+  // Large numbers keep their digits.
+  const parsed = JSON.parse(change.arguments, (_, value, context) => (typeof value === "number" ? context?.source ?? value : value));
+  const pairs = Object.keys(parsed).sort().map((name) => [name, parsed[name]]);
+  return [0, 1].some((side) => {
+    const findPlace = ([name]) => text.search(`[(;] ?${getArgumentLabel(name, side).replace(/[^\p{L}\p{N}]/gu, ".")}[:;)]`);
+    const asWritten = () => [...pairs].sort((a, b) => findPlace(a) - findPlace(b)); // version 1.2.0 did not sort them
+    return matchWithNames(text, formatChange(change, pairs, side)) || matchWithNames(text, formatChange(change, asWritten(), side));
+  });
+}

@@ -1,0 +1,73 @@
+"""Compare the labels and sentences of an audit file with the values that they describe."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Final
+from uuid import UUID
+
+import msgspec
+
+from axis.errors import Lang
+from axis.services.accounts.action_texts import format_admin_action, get_argument_label
+from axis.services.audit.labels import describe_value
+from axis.store.administrators import AdminAction
+from axis.trust.roles import AdminRole
+
+LANGUAGES: Final[tuple[Lang, Lang]] = ("vi", "en")
+#: It encloses each code in an expected sentence. No valid Unicode text has it.
+_CODE_MARK: Final = "\ud800"
+
+
+def is_label_of(label: str, column: str, value: str) -> bool:
+    """Return whether a label describes a value in one of the languages."""
+    if not value:
+        return not label
+    return label in (describe_value(column, value, "vi"), describe_value(column, value, "en"))
+
+
+def has_true_description(change: Mapping[str, str]) -> bool:
+    """Return whether the sentence of a change has exactly the facts in its other columns.
+
+    Any name may precede the code of an office or a system, because the ledger has no names.
+    """
+    text, arguments = change["description"], msgspec.json.decode(change["arguments"])
+
+    def matches(names: list[str], lang: Lang) -> bool:
+        action = AdminAction(
+            id=UUID(change["package_id"]),
+            at=datetime.fromisoformat(change["time"]),
+            who=change["who"],
+            role=AdminRole.READER,  # the sentence has no role
+            command=change["command"],
+            arguments={name: arguments[name] for name in names},
+            why=change["why"],
+            approved_by=change["approved_by"],
+            failure=change["failure"],
+        )
+        mark = f"{_CODE_MARK}{{}}{_CODE_MARK}".format
+        return _match_with_names(text, format_admin_action(action, lang, mark, mark))
+
+    def list_as_written(lang: Lang) -> list[str]:
+        """Return the arguments in the order of the text, as version 1.2.0 did not sort them."""
+        labels = {name: re.escape(get_argument_label(name, lang)) for name in arguments}
+        found = {name: re.search(f"[(;] ?{label}[:;)]", text) for name, label in labels.items()}
+        places = {name: match.start() if match else 0 for name, match in found.items()}
+        return sorted(arguments, key=places.__getitem__)
+
+    return any(
+        matches(list(arguments), lang) or matches(list_as_written(lang), lang) for lang in LANGUAGES
+    )
+
+
+def _match_with_names(text: str, expected: str) -> bool:
+    ends = {0}  # the lengths of the text's prefixes that match the pieces so far
+    for place, piece in enumerate(expected.split(_CODE_MARK)):
+        named = set()
+        if place % 2 and ends:
+            pattern = re.compile(re.escape(f" ({piece})"))
+            named = {match.end() for match in pattern.finditer(text, min(ends))}
+        ends = named | {end + len(piece) for end in ends if text.startswith(piece, end)}
+    return len(text) in ends
