@@ -87,7 +87,7 @@ def export_audit_file(terminal: DemoTerminal) -> None:
             (f"audit export {AUDIT_FILE} --from 1h --why demo", None),
             ("ledger key > axis.vkey", 0),
             ("ledger export --output ledger.zip", 0),
-            (f"audit verify {AUDIT_FILE} --key axis.vkey --with ledger.zip", 1),
+            (f"audit verify {AUDIT_FILE} --key axis.vkey --with ledger.zip", 4),
         )
     )
     terminal.reporter.check(
