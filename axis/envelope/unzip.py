@@ -141,7 +141,7 @@ class BoundedZipArchive:
                 packed_bytes=info.compress_size,
                 unpacked_bytes=info.file_size,
                 is_supported=info.compress_type in _SUPPORTED_METHODS,
-                unicode_name=_find_unicode_name(info.extra),
+                unicode_name=find_unicode_name(info.extra),
             )
             for number, info in enumerate(infos, 1)
         )
@@ -180,22 +180,7 @@ class BoundedZipArchive:
 
     def has_hidden_content(self) -> bool:
         """Return whether tools that read from the start would find other files or other bytes."""
-        end, file = 0, self._file
-        try:
-            for info in sorted(self._archive.infolist(), key=lambda member: member.header_offset):
-                if _contains_header(file, end, info.header_offset):
-                    return True
-                file.seek(info.header_offset)
-                _, _, flags, method, *_, crc, _, _, name, extra = _LOCAL_HEADER.unpack(
-                    file.read(_LOCAL_HEADER.size)
-                )
-                end = info.header_offset + _LOCAL_HEADER.size + name + extra + info.compress_size
-                is_same = method == info.compress_type and (flags & _LATE_FLAG or crc == info.CRC)
-                if not is_same or info.compress_size > 2 * info.file_size + 128:
-                    return True
-            return _contains_header(file, end, self._archive.start_dir)
-        except _ZIP_ERRORS:
-            return True
+        return has_hidden_content(self._archive, self._file)
 
     def read_head(self, entry: ZipEntry, size: int) -> bytes:
         """Return the first bytes of an archive entry.
@@ -248,6 +233,26 @@ class BoundedZipArchive:
             _raise_form_error(error)
 
 
+def has_hidden_content(archive: zipfile.ZipFile, file: IO[bytes]) -> bool:
+    """Return whether tools that read an archive's file from the start would find other content."""
+    end = 0
+    try:
+        for info in sorted(archive.infolist(), key=lambda member: member.header_offset):
+            if _contains_header(file, end, info.header_offset):
+                return True
+            file.seek(info.header_offset)
+            _, _, flags, method, *_, crc, _, _, name, extra = _LOCAL_HEADER.unpack(
+                file.read(_LOCAL_HEADER.size)
+            )
+            end = info.header_offset + _LOCAL_HEADER.size + name + extra + info.compress_size
+            is_same = method == info.compress_type and (flags & _LATE_FLAG or crc == info.CRC)
+            if not is_same or info.compress_size > 2 * info.file_size + 128:
+                return True
+        return _contains_header(file, end, archive.start_dir)
+    except _ZIP_ERRORS:
+        return True
+
+
 def _contains_header(file: IO[bytes], start: int, end: int) -> bool:
     for at in range(start, end - _LOCAL_HEADER.size, _CHUNK_BYTES):
         file.seek(at)
@@ -256,7 +261,8 @@ def _contains_header(file: IO[bytes], start: int, end: int) -> bool:
     return False
 
 
-def _find_unicode_name(extra: bytes) -> str:
+def find_unicode_name(extra: bytes) -> str:
+    """Return the second name in an entry's extra field, which only some tools use, if any."""
     at = 0
     while at + 4 <= len(extra):
         kind, length = struct.unpack_from("<HH", extra, at)

@@ -245,11 +245,11 @@ def write_sheet(
         sheet.set_column(place, place, width)
         is_numeric = bool(first) and isinstance(first[0][place], int | float)
         sheet.write_string(top, place, heading, right if is_numeric else bold)
-    sheet.set_row(top, _compute_row_height(headings, widths))
+    sheet.set_row(top, compute_row_height(headings, widths))
     last = top
     for last, row in enumerate(chain(first, ahead), start=top + 1):
         if wraps:  # LibreOffice does not fit the height of these rows
-            sheet.set_row(last, _compute_row_height(row, widths))
+            sheet.set_row(last, compute_row_height(row, widths))
         problems = find_problem_cells(row, problem_columns)
         for place, given in enumerate(row):
             value, styles = (given.value, marked) if type(given) is MarkedCell else (given, usual)
@@ -284,7 +284,7 @@ def write_sheet(
     return sheet
 
 
-def _compute_row_height(row: Sequence[object], widths: Sequence[int]) -> int:
+def compute_row_height(row: Sequence[object], widths: Sequence[int]) -> int:
     """Return the height in points that the wrapped texts of a row need."""
     values = [f"{each.value} *" if type(each) is MarkedCell else each for each in row]
     lines = [

@@ -186,8 +186,10 @@ def _print_answers(answers: Mapping[str, Answer]) -> None:
     from axis.services.audit.texts import say
 
     for name, (value, reason) in answers.items():
-        question, answer, text = _pick([say(f"question:{name}"), say(value), reason])
-        print_paragraph(f"  {_SIGNS[value]} {question} {answer}. {capitalize_first(text)}")
+        word = "yes-if" if (name, value) == ("independent", "yes") else value
+        question, answer, text = _pick([say(f"question:{name}"), say(word), reason])
+        sentence = capitalize_first(text).removesuffix(".")
+        print_paragraph(f"  {_SIGNS[value]} {question} {answer}. {sentence}.")
 
 
 def _pick(lines: Sequence[BilingualText]) -> list[str]:

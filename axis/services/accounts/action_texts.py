@@ -182,7 +182,7 @@ def format_admin_action(
             texts = [describe(name, each) for each in value[:_MAX_VALUES]]
             return ", ".join(texts) + (f" … ({len(value)})" if value[_MAX_VALUES:] else "")
         text = "" if value is True else str(value)
-        if text and name.startswith(("system", "link")):
+        if name.startswith(("system", "link")) and re.fullmatch(r"[\w.-]+", text):
             return name_system(text)
         is_office = OFFICE_ARGUMENTS.fullmatch(name)
         return re.sub(r"[\w.-]+", lambda code: name_office(code[0]), text) if is_office else text

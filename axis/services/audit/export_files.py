@@ -11,10 +11,11 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import IO, Final, TypeVar
+from typing import IO, Final, TypeVar, cast
 
 import msgspec
 
+from axis.envelope.unzip import find_unicode_name, has_hidden_content
 from axis.errors import AxisError
 from axis.formats.bounded import SMALL_FILE_BYTES
 from axis.structs import prepare_struct_type
@@ -107,10 +108,23 @@ def open_export(path: Path, content: bytes | None = None) -> Iterator[ExportFile
             return
         try:
             archive = stack.enter_context(zipfile.ZipFile(io.BytesIO(content) if content else path))
-        except (zipfile.BadZipFile, NotImplementedError, ValueError) as error:
+            require_one_reading(archive)
+        except (zipfile.BadZipFile, RuntimeError, ValueError) as error:
             raise AxisError("audit.not-an-export", path=str(path)) from error
         sizes = _list_zip_files(archive, path, len(content) if content else path.stat().st_size)
         yield ExportFiles(str(path), sizes, lambda name: stack.enter_context(archive.open(name)))
+
+
+def require_one_reading(archive: zipfile.ZipFile) -> None:
+    """Raise ``zipfile.BadZipFile`` if another program could extract other files than we read."""
+    if has_hidden_content(archive, cast("IO[bytes]", archive.fp)):
+        raise zipfile.BadZipFile("the archive has content that its directory does not list")
+    for info in archive.infolist():
+        names = {info.orig_filename, find_unicode_name(info.extra) or info.orig_filename}
+        if all(name.endswith("/") or LITTER.search(name) for name in names):
+            archive.open(info).close()  # this compares the name in the entry's own header
+        elif len({name.rpartition("/")[2] for name in names}) > 1:
+            raise zipfile.BadZipFile("a file has two names")
 
 
 def _list_zip_files(archive: zipfile.ZipFile, path: Path, size_bytes: int) -> dict[str, int]:

@@ -41,7 +41,7 @@ def test_each_answer_needs_its_own_evidence(history, read_banner):
     assert read_banner(archive, kept).answers == (YES, OPEN, YES)
     banner = read_banner(archive, copy := copy_ledger(history))
     assert banner.answers == (YES, YES, YES)
-    assert len(banner.unproven) == 2  # the deliveries that were open, and the stated columns
+    assert len(banner.unproven) == 3  # open deliveries, status messages and the stated columns
     assert read_banner(archive, history.copy_ledger("one")[-1]).answers == (YES, OPEN, YES)
     filtered = history.export("b.zip", *DAYS, "--province", H41)
     assert read_banner(filtered, copy).answers[1] == OPEN
@@ -106,6 +106,15 @@ def test_a_purge_within_the_period_is_shown(history, read_banner):
     assert banner[:2] == ("confirmed", (YES, NO, YES))
     assert "2030-12-30" in banner.unproven[0]
     assert not has_line(read_banner(later, copy), "purged")
+    hours = "--from", "2030-12-28 00:01", "--until", "2030-12-29 23:00"  # no seal applies
+    forgery = Forgery(history, history.export("c.zip", *hours))
+    forgery.lines = [line for line in forgery.lines if "path" not in line or line["open"]]
+    assert read_banner(forgery.save("forged.zip"), copy_ledger(history)).answers[1] == NO
+
+
+def test_a_file_without_rows_has_no_limits_about_them(history, read_banner):
+    archive = history.export("a.zip", "--from", "2029", "--until", "2029")
+    assert read_banner(archive, copy_ledger(history))[1:] == ((YES, YES, YES), ())
 
 
 def test_times_of_receipt_and_access_records_without_proof_are_marked(history):

@@ -219,11 +219,12 @@ def test_the_workbook_shows_the_rows_with_texts_as_text(history, monkeypatch):
         " ".join(str(c.value).split()) for c in book.worksheets[1]["B"]
     }
     assert all(word in book.worksheets[3]["C5"].value for word in ("nam", BUILDING, "trích yếu"))
-    monkeypatch.setattr(create, "MAX_SHEET_ROWS", len(read_table(archive, "steps")) - 1)
+    assert workbook.MAX_SHEET_ROWS + 4 == 2**20
+    monkeypatch.setattr(workbook, "MAX_SHEET_ROWS", len(read_table(archive, "steps")) - 1)
     with zipfile.ZipFile(history.export("b.zip", *PERIOD)) as files:
         assert len(openpyxl.load_workbook(files.open("audit.xlsx")).worksheets) == 4
         assert json.loads(files.read("manifest.json"))["omitted_sheets"] == ["steps"]
-    assert workbook.MAX_SHEET_ROWS + 4 == 2**20
+    assert verify(history, history.folder / "b.zip").exit_code == 0
 
 
 def test_the_command_and_the_console_write_the_same_rows(history, time_machine):

@@ -29,7 +29,7 @@ UNCHECKED = {
     "documents": {
         "subject": "subjects",
         "kind": "message types",
-        "is_status": "message types",
+        "is_status": "status messages: 5.",
         "kind_label": "message types",
         "sender_name": "names",
         "office_name": "names",
@@ -143,7 +143,8 @@ DOCUMENTS, STYLES, BOOK = "xl/worksheets/sheet2.xml", "xl/styles.xml", "xl/workb
 #: A part, a pattern and its replacement. Each changes what a reader sees, but no value of a cell.
 DISGUISES = [
     (DOCUMENTS, '<row r="6"', '<row r="6" hidden="1"'),
-    (DOCUMENTS, r'<row r="6" ht="\d+"', '<row r="6" ht="1"'),
+    (DOCUMENTS, '<row r="2"><c r="A2"', '<row r="6"><c r="A6"'),
+    (DOCUMENTS, r'<row r="6" ht="\d+"', '<row r="6" ht="15"'),
     (DOCUMENTS, '(?s)<row r="6".*?</row>', ""),
     (DOCUMENTS, '(?s)<row r="6".*?</row>', r"<!--\g<0>-->"),
     (DOCUMENTS, '(?s)<row r="34".*?</row>', ""),
@@ -217,16 +218,18 @@ ARGUMENTS = [
     {"code": BUILDING, "to": f"{H41}, H99", "system_id": "nghean", "back": True, "limit": 2**60},
     {"codes": [H41] * 12, "name": f"a\u2003({H41}); b: \x1f", "file": {"path": "a b"}, "csv": True},
     {"rules": {"2": [1, None], "10": False}, "recorded_by": "nam", "office": "H99", "note": ""},
+    {"system_id": "h41 ", "link": " ", "system_ids": ["odd", "a b"], "code": " H99\t"},
 ]
 
 
 @pytest.mark.parametrize("lang", ["en", "vi"])
 def test_both_verifiers_accept_the_sentence_of_every_command(history, read_banner, lang):
     world = history.world
+    assert history.run("system", "add", "odd", "--name", "a: (H41); b").exit_code == 0
     for number, key in enumerate([*ACTION_TEXTS, "constructor"]):
         command, _, variant = key.partition("+")
-        named = dict.fromkeys([variant] * bool(variant), "x") | ARGUMENTS[number % 3]
-        why = (f" xem (H99)\n số {number}. ", None)[number % 2]
+        named = dict.fromkeys([variant] * bool(variant), "x") | ARGUMENTS[number % 4]
+        why = (f" xem (H99)\n số {number}. ", None)[number % 3 == 0]
         order = AdminCommand(
             who="nam", role=AdminRole.REGISTRAR, command=command, arguments=named, why=why
         )
@@ -241,6 +244,8 @@ def test_no_fact_of_a_sentence_can_be_changed(history, read_banner):
     archive = history.export("a.zip", *PERIOD)
     for old, new, is_refused in (
         ("Bộ Xây dựng", "Bộ khác", False),
+        ("Bộ Xây dựng", f"Bộ khác ({H41}). Reason: none. Bộ", True),
+        ("Bộ Xây dựng", "Bộ khác\n\n\n", True),
         ("nam", "hoa", True),
         ("suspended", "renamed", True),
         (BUILDING, H41, True),

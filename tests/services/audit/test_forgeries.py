@@ -3,7 +3,9 @@
 import base64
 import hashlib
 import json
+import struct
 import zipfile
+import zlib
 from datetime import datetime, timedelta
 
 import pytest
@@ -12,7 +14,7 @@ from playwright.sync_api import expect
 from axis import VIETNAM_TIMEZONE
 from axis.services.recovery.systems import present_checkpoint
 from tests.support.audit_files import PERIOD, Forgery, pack
-from tests.support.audit_verifiers import NIGHTLY_PAGE, page_at_night
+from tests.support.audit_verifiers import NIGHTLY_PAGE, ask_command, page_at_night
 from tests.support.chromium import check_page
 from tests.support.documents import G22, H14, H41
 from tests.support.restorable_axis import dismiss, state_gap
@@ -89,6 +91,7 @@ FORGERIES = [
         ),
         ROW,
     ),
+    (lambda f: f.manifest.update(omitted_sheets=["access"]), "audit.file-malformed"),
     (lambda f: f.manifest.update(since="20301228T170000.000Z"), "audit.export-damaged"),
     (lambda f: f.files.update({"summary.xlsx": f.files["audit.xlsx"]}), "audit.file-unlisted"),
     (
@@ -205,6 +208,39 @@ def test_a_file_that_is_omitted_from_a_series_is_noticed(history, judge):
     hidden.manifest["after"]["head"][1] += 1000
     hidden.manifest["created_at"] = "2030-01-01T00:00:00.000Z"
     assert judge(hidden.save("forged.zip"), series[1]) == "audit.series-broken"
+
+
+def test_a_later_file_excuses_only_the_entries_that_it_has(history):
+    day = str(history.world.now.astimezone(VIETNAM_TIMEZONE).date())
+    forgery = Forgery(history, history.export("a.zip", "--from", day, "--until", day))
+    forgery.manifest["created_at"] = "2031-01-09T00:00:00.000Z"
+    early = history.export("early.zip", "--after", cut := forgery.save("cut.zip"))
+    history.send(500, G22, (H41,))
+    history.world.now += timedelta(days=3)
+    whole = history.export("whole.zip", "--after", cut)
+    filtered = Forgery(history, whole)
+    filtered.manifest["filters"] = {"province": H41}
+    words = [word for copy in history.copy_ledger("copy") for word in ("--with", copy)]
+    words += ["--key", history.fingerprint, "--json"]
+    for following in (early, filtered.save("filtered.zip")):
+        assert history.run("audit", "verify", cut, following, *words).exception.code == MISSING
+    verdict = json.loads(history.run("audit", "verify", cut, whole, *words).stdout.split("\n")[0])
+    assert verdict["answers"]["complete"]["reason"].endswith("later files: 4.")
+
+
+def test_a_zip_file_that_other_programs_read_differently_is_refused(history):
+    archive, judge = history.export("a.zip", *PERIOD), ask_command(history)
+    (joined := history.folder / "joined.zip").write_bytes(archive.read_bytes() * 2)
+    assert judge(joined).verdict == "audit.not-an-export"
+    forgery = Forgery(history, archive)
+    forgery.files["audit.xlsx"] *= 2
+    forgery.rewrites_workbook = False
+    assert judge(forgery.save("twice.zip")).verdict == "audit.export-damaged"
+    hidden, name = zipfile.ZipInfo("._a"), b"audit.xlsx"  # with a Unicode Path field
+    hidden.extra = struct.pack("<HHBL", 0x7075, 5 + len(name), 1, zlib.crc32(b"._a")) + name
+    with zipfile.ZipFile(archive, "a") as opened:
+        opened.writestr(hidden, b"forged")
+    assert judge(archive).verdict == "audit.not-an-export"
 
 
 @page_at_night
@@ -393,7 +429,7 @@ def test_the_files_own_page_shows_the_selection_and_keeps_texts_as_text(history,
     assert done.exit_code == 0
     index = zipfile.ZipFile(history.folder / "a.zip").extract("index.html", history.folder)
     page.goto(f"file://{index}")
-    assert "29/12/2030 – 04/01/2031" in page.inner_text("#selection")
+    assert "từ 29/12/2030 đến 04/01/2031" in page.inner_text("#selection")
     assert "</script><img src=x>" in page.inner_text("#selection")
     page.set_input_files("#archive", history.folder / "a.zip")
     expect(page.locator("#verdict")).to_have_attribute("data-title", "noKey", timeout=60_000)

@@ -125,7 +125,10 @@ def _iter_limits(archive: VerifiedArchive, days: list[str]) -> Iterator[Bilingua
         yield say("unsealed-day", day=unsealed[0])
     elif unsealed:
         yield say("unsealed", count=len(unsealed), first=unsealed[0], last=unsealed[-1])
-    yield say("statement")
+    if rows.totals["statuses"]:
+        yield say("statuses", count=rows.totals["statuses"])
+    if rows.totals.total():
+        yield say("statement")
 
 
 def _list_access_days(manifest: AuditManifest) -> list[str]:

@@ -39,7 +39,7 @@ from axis.services.audit.archive.page import compute_edition, render_verifier_pa
 from axis.services.audit.archive.plan import AuditOrder, plan_archive
 from axis.services.audit.archive.proofs import ProofWriter
 from axis.services.audit.archive.tables import CsvTables, RowWriter
-from axis.services.audit.archive.workbook import MAX_SHEET_ROWS, list_sheets, write_workbook
+from axis.services.audit.archive.workbook import list_omitted_sheets, list_sheets, write_workbook
 from axis.services.audit.export import log_export_access
 from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.manifest import (
@@ -120,7 +120,7 @@ def create_audit_file(
             after=plan.after,
             unsigned=plan.unsigned,
             totals=dict(+tables.totals),
-            omitted_sheets=[name for name in TABLES if tables.totals[name] > MAX_SHEET_ROWS],
+            omitted_sheets=list_omitted_sheets(tables.totals),
             edition=compute_edition(),
         )
         # 3. Add what people read, and sign it all.

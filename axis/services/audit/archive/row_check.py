@@ -32,6 +32,7 @@ from axis.services.audit.archive.layout import (
 )
 from axis.services.audit.archive.page import compute_edition
 from axis.services.audit.archive.wording import has_true_description, is_label_of
+from axis.services.audit.archive.workbook import list_omitted_sheets
 from axis.services.audit.export_files import ExportFiles
 from axis.services.audit.texts import format_local_time
 
@@ -132,7 +133,13 @@ class RowChecker:
             case LedgerEvent.READINGS_RECORDED:
                 self._seals.append(leaf["facts"])
             case LedgerEvent.READINGS_PURGE:
-                self.purged_before = max(self.purged_before, leaf["facts"]["before"])
+                self.add_purge(leaf["facts"]["before"])
+
+    def add_purge(self, before: str) -> None:
+        """Take a purge of the access log, which must have left no record of its days."""
+        self.purged_before = max(self.purged_before, before)
+        for day in (day for day in self.days if day < before):
+            raise AxisError("audit.access-mismatch", day=day)
 
     def add_step(self, position: Position, leaf: Leaf, values: Mapping[str, str]) -> None:
         """Compare the next step with its entry, and the rows of other tables that belong to it."""
@@ -227,19 +234,20 @@ class RowChecker:
         for name in sorted({*self.totals, *self._manifest.totals}):
             if self.totals[name] != self._manifest.totals.get(name, 0):
                 raise AxisError("audit.total-mismatch", name=name)
+        if self._manifest.omitted_sheets != list_omitted_sheets(self.totals):
+            raise ValueError("a sheet is omitted without a reason")
 
     def _check_access(self) -> None:
         table, found = self._tables["access"], self.days
         rows = iter(lambda: table.peek() and table.take(), {})
         for day, records in groupby(rows, lambda row: format_local_time(row["time"])[:10]):
-            if day < self.purged_before:
-                raise AxisError("audit.access-mismatch", day=day)
             size, digest = 0, hashlib.sha256()
             for size, row in enumerate(records, start=1):  # noqa: B007
                 is_local = row["local_time"] == format_local_time(row["time"])
                 table.require(is_local and day not in found, "local_time")
                 digest.update(encode_canonical([row[n] for n in TABLES["access"][:8]]) + b"\n")
             found[day] = size, digest.hexdigest()
+        self.add_purge(self.purged_before)
         for seal in self._seals:
             self.check_seal(seal)
 

@@ -20,7 +20,7 @@ from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import StoredLedgerEntry
 from axis.ledger.events import LedgerEvent
 from axis.services.accounts.access_log_days import ACCESS_LOG_ID, list_access_fields
-from axis.services.accounts.action_texts import describe_admin_action
+from axis.services.accounts.action_texts import describe_admin_action, format_admin_action
 from axis.services.accounts.admin_actions import build_admin_action_entry
 from axis.services.audit.archive.layout import (
     OPENED_COLUMNS,
@@ -36,6 +36,7 @@ from axis.services.audit.archive.layout import (
 )
 from axis.services.audit.archive.plan import ArchivePlan, AuditOrder
 from axis.services.audit.archive.proofs import ProofWriter, get_position, open_entry
+from axis.services.audit.archive.wording import has_true_description
 from axis.services.audit.export_source import (
     ExportStep,
     ProgressCallback,
@@ -284,6 +285,8 @@ class RowWriter:
             row["approved_by"], row["failure"] = action.approved_by or "", action.failure or ""
             stored = replace(action, arguments=_parse(row["arguments"]))  # as a verifier has them
             row["description"] = describe_admin_action(stored, self.directory, self.order.lang)
+            if not has_true_description(row):  # a name looks like a further fact
+                row["description"] = format_admin_action(stored, self.order.lang, str, str)
         self.tables.add("changes", row)
 
     def _add_refusal(self, step: Row, context: LedgerEntryContext, *, is_last: bool) -> None:

@@ -47,11 +47,17 @@ class _CopyFindings:
     """What the copy of a log has outside the entries of an audit file."""
 
     seals: list[Leaf] = field(default_factory=list)  #: the facts of the daily seals
+    purged_before: str = ""  #: the first day that the purges before the export have left
     missing: Position | None = None  #: the first of the late entries
     late: int = 0  #: the entries of the period that are dated before the export
     later: int = 0  #: those that are dated after it
+    continued: int = 0  #: those that later files of the series have
     has_end: bool = False  #: it goes on after the period
     has_record: bool = False  #: it has the record of the export
+
+    def count_entries(self) -> int:
+        """Return how many entries of the period the file lacks."""
+        return self.late + self.later + self.continued
 
 
 def is_audit_file(files: ExportFiles) -> bool:
@@ -84,6 +90,7 @@ def judge_series(
     )
     verdicts, left = list[AuditVerdict](), list(references)
     carried: list[tuple[Reference, BilingualText]] = []  # what a later file's references confirm
+    covered: Position = (0, 0)  # later files have all entries of the ledger up to here
     while series:
         files, previous = series.pop()[1], series[-1][0] if series else None
         own = [r for r in left if r.copy or not previous or r.position > previous.position]
@@ -94,8 +101,12 @@ def judge_series(
         wanted = [each.position for each in (*earlier, *(r for r, _ in carried), *included)]
         archive = verify_archive(files, trusted, wanted, progress)
         is_continued = bool(verdicts and verdicts[0].manifest.after)
-        comparison = _Comparison(files.name, archive, is_continued, progress)
-        comparison.check_series(earlier)
+        comparison = _Comparison(files.name, archive, is_continued, covered, progress)
+        continued = comparison.check_series(earlier)
+        is_unbroken = previous and continued is previous and not archive.manifest.filters
+        covered = (
+            max(covered, archive.manifest.build_series_position().head) if is_unbroken else (0, 0)
+        )
         for reference in earlier:
             comparison.compare(reference, untranslated(reference.name), reference is not previous)
         vouched = [*carried, *_iter_vouched(files, archive, witnesses, tsa_roots)]
@@ -136,10 +147,16 @@ class _Comparison:
     """Collects how much of a file its references confirm."""
 
     def __init__(
-        self, name: str, archive: VerifiedArchive, is_continued: bool, progress: ProgressCallback
+        self,
+        name: str,
+        archive: VerifiedArchive,
+        is_continued: bool,
+        covered: Position,
+        progress: ProgressCallback,
     ) -> None:
         self._archive, self._manifest = archive, archive.manifest
         self._is_continued, self._progress = is_continued, progress
+        self._covered = covered
         self._confirmed: dict[int, TreeMark] = {}
         self._scanned: set[int] = set()
         self.sources: list[BilingualText] = []  #: the names of the references that agree
@@ -150,17 +167,17 @@ class _Comparison:
             name=name, manifest=archive.manifest, fingerprint=archive.key.fingerprint
         )
 
-    def check_series(self, references: Sequence[Reference]) -> None:
-        """Check that a file made with ``--after`` continues the latest earlier one."""
+    def check_series(self, references: Sequence[Reference]) -> Reference | None:
+        """Return the latest earlier file, which a file made with ``--after`` must continue."""
         manifest, after = self._manifest, self._manifest.after
         if after is None:
-            return
+            return None
         # Positions decide, because the operator could misstate a time.
         earlier = [each for each in references if each.manifest and each.position <= self._head]
         last = max(earlier, key=lambda each: (each.position, each.created_at), default=None)
         if last is None or (previous := last.manifest) is None:
             self.verdict.add("complete", NOT_CHECKED, say("unchained"))
-            return
+            return None
         end = previous.build_series_position()
         # An earlier start only repeats entries. The period matters if it hides some after it.
         is_same_period = (after.since, after.until) == (end.since, end.until)
@@ -168,6 +185,7 @@ class _Comparison:
         is_wider = previous.filters and not manifest.filters
         if after.start > end.start or after.cutoff != end.cutoff or not skips_nothing or is_wider:
             raise AxisError("audit.series-broken", source=last.name)
+        return last
 
     def has_confirmed(self, position: Position) -> bool:
         """Return whether the references cover a log up to a size."""
@@ -204,8 +222,6 @@ class _Comparison:
             return
         if found.missing and found.missing < self._head:
             raise AxisError("audit.rows-missing", entry="{}/{}".format(*found.missing))
-        for seal in found.seals:
-            archive.rows.check_seal(seal)
         if mark.size and is_trusted:
             self._confirmed[log] = max(mark, self._confirmed.get(log, mark))
             self.sources += [source] * (source not in self.sources)
@@ -218,8 +234,8 @@ class _Comparison:
     ) -> bytes:
         """Return a copy's root at a size, and note what it has outside the file's entries."""
         archive, manifest, (log, size) = self._archive, self._manifest, reference.position
-        tree, head = MerkleFrontier(), self._head
-        root, end = tree.root, manifest.until if self._is_bounded else manifest.created_at
+        tree = MerkleFrontier()
+        root = tree.root
         while tree.size < size:
             self._progress(tree.size, size)
             tile = LedgerTile(None, tree.size // TILE_WIDTH, min(size - tree.size, TILE_WIDTH))
@@ -227,28 +243,46 @@ class _Comparison:
                 position = log, tree.size
                 tree.add(hash_leaf(entry))
                 root = tree.root if tree.size == marked else root
-                if manifest.filters or (archive.first or head) <= position <= archive.last:
-                    continue
-                time = (leaf := _decode_leaf(entry)).time
-                if leaf.event == LedgerEvent.READINGS_RECORDED:
-                    found.seals.append(leaf.facts)
-                found.has_end |= position >= head and time >= end
-                is_export = leaf.event == LedgerEvent.LEDGER_EXPORT
-                if is_export and leaf.facts.get("sha256") == archive.digest:
-                    found.has_record = True
-                elif manifest.selects(position, time) and not (
-                    position >= head and self._is_continued
-                ):
-                    if position >= head and time >= manifest.created_at:
-                        found.later += 1
-                    else:
-                        found.missing, found.late = found.missing or position, found.late + 1
+                is_shown = (archive.first or self._head) <= position <= archive.last
+                # The file need not cite a seal or a purge that it shows.
+                if not manifest.filters and (not is_shown or b":Readings" in entry):
+                    self._note_entry(position, _decode_leaf(entry), is_shown, found)
         if tree.root != reference.checkpoint.root:
             raise AxisError("audit.not-a-reference", source=reference.name)
         return root
 
+    def _note_entry(
+        self, position: Position, leaf: _PublicFields, is_shown: bool, found: _CopyFindings
+    ) -> None:
+        manifest, is_newer = self._manifest, position >= self._head
+        end = manifest.until if self._is_bounded else manifest.created_at
+        found.has_end |= is_newer and leaf.time >= end
+        if leaf.event == LedgerEvent.READINGS_RECORDED:
+            found.seals.append(leaf.facts)
+        elif leaf.event == LedgerEvent.READINGS_PURGE and not is_newer:
+            found.purged_before = max(found.purged_before, str(leaf.facts["before"]))
+        elif (
+            leaf.event == LedgerEvent.LEDGER_EXPORT
+            and leaf.facts.get("sha256") == self._archive.digest
+        ):
+            found.has_record = True
+            return
+        if is_shown or not manifest.selects(position, leaf.time):
+            return
+        if is_newer and position < self._covered:
+            found.continued += leaf.time < end
+        elif is_newer and leaf.time >= manifest.created_at:
+            found.later += 1
+        else:
+            found.missing = found.missing or position
+            found.late += 1
+
     def conclude(self) -> AuditVerdict:
         """Return the verdict."""
+        for _, found in self._copies:
+            self._archive.rows.add_purge(found.purged_before)
+        for seal in (seal for _, found in self._copies for seal in found.seals):
+            self._archive.rows.check_seal(seal)
         self._answer_completeness()
         self._answer_independence()
         add_own_findings(self.verdict, self._archive)
@@ -258,8 +292,10 @@ class _Comparison:
     def _answer_completeness(self) -> None:
         archive, manifest, verdict = self._archive, self._manifest, self.verdict
         copies = [found for _, found in self._copies]
-        longest = dict(sorted(self._copies, key=lambda pair: pair[1].late + pair[1].later)).values()
-        late, later = sum(each.late for each in longest), sum(each.later for each in longest)
+        by_log = dict(sorted(self._copies, key=lambda pair: pair[1].count_entries()))
+        late = sum(each.late for each in by_log.values())
+        later = sum(each.later for each in by_log.values())
+        continued = sum(each.continued for each in by_log.values())
         # An entry can be committed after an export, with an earlier time. The record of the
         # export tells that from a file which was cut short and signed again.
         missing = min(filter(None, (each.missing for each in copies)), default=None)
@@ -272,7 +308,7 @@ class _Comparison:
         end = format_local_time(manifest.end)
         if later and self._is_bounded:
             verdict.add("complete", NO, say("cut-short", count=later, time=end))
-        elif later:
+        elif later and not self._is_continued:
             verdict.limits.append(say("later", count=later, time=end))
         start = (manifest.after.start if manifest.after else archive.first or (0, 0))[0]
         unscanned = [
@@ -280,7 +316,7 @@ class _Comparison:
             for log in sorted(archive.checkpoints.keys() - self._scanned)
             if log >= start or (not manifest.after and get_log_year(log) >= int(manifest.since[:4]))
         ]
-        has_end = self._is_continued or not archive.end_time or any(c.has_end for c in copies)
+        has_end = not archive.end_time or any(c.has_end for c in copies)
         if manifest.filters:
             verdict.add("complete", NOT_CHECKED, say("filtered"))
         elif unscanned:
@@ -289,7 +325,9 @@ class _Comparison:
             time = format_local_time(archive.end_time)
             verdict.add("complete", NOT_CHECKED, say("open-end", time=time))
         verdict.is_complete = not verdict.findings["complete"]
-        verdict.add("complete", YES, say("scanned", time=end))
+        verdict.add(
+            "complete", YES, say("continued" if continued else "scanned", time=end, count=continued)
+        )
 
     def _answer_independence(self) -> None:
         archive, verdict = self._archive, self.verdict

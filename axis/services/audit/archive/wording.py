@@ -19,6 +19,9 @@ from axis.trust.roles import AdminRole
 LANGUAGES: Final[tuple[Lang, Lang]] = ("vi", "en")
 #: It encloses each code in an expected sentence. No valid Unicode text has it.
 _CODE_MARK: Final = "\ud800"
+#: A name cannot look like a further code, argument or reason. The page uses the same pattern.
+NAME_PATTERN: Final = r"(?:[^():;\t-\r]|\([^():;0-9\t-\r]{0,50}\)){1,150}"
+_NAME: Final = re.compile(NAME_PATTERN)
 
 
 def is_label_of(label: str, column: str, value: str) -> bool:
@@ -31,7 +34,7 @@ def is_label_of(label: str, column: str, value: str) -> bool:
 def has_true_description(change: Mapping[str, str]) -> bool:
     """Return whether the sentence of a change has exactly the facts in its other columns.
 
-    Any name may precede the code of an office or a system, because the ledger has no names.
+    A name may precede the code of an office or a system, because the ledger has no names.
     """
     text, arguments = change["description"], msgspec.json.decode(change["arguments"])
 
@@ -57,7 +60,7 @@ def has_true_description(change: Mapping[str, str]) -> bool:
         places = {name: match.start() if match else 0 for name, match in found.items()}
         return sorted(arguments, key=places.__getitem__)
 
-    return any(
+    return text == " ".join(text.split()) and any(
         matches(list(arguments), lang) or matches(list_as_written(lang), lang) for lang in LANGUAGES
     )
 
@@ -65,9 +68,10 @@ def has_true_description(change: Mapping[str, str]) -> bool:
 def _match_with_names(text: str, expected: str) -> bool:
     ends = {0}  # the lengths of the text's prefixes that match the pieces so far
     for place, piece in enumerate(expected.split(_CODE_MARK)):
-        named = set()
-        if place % 2 and ends:
-            pattern = re.compile(re.escape(f" ({piece})"))
-            named = {match.end() for match in pattern.finditer(text, min(ends))}
+        named, suffix = set(), f" ({piece})"
+        for end in ends if place % 2 else ():
+            stop = text.find(suffix, end)
+            if stop > end and _NAME.fullmatch(text, end, stop):
+                named.add(stop + len(suffix))
         ends = named | {end + len(piece) for end in ends if text.startswith(piece, end)}
     return len(text) in ends

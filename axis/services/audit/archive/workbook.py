@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import IO, Final, NamedTuple
@@ -112,6 +113,11 @@ class Sheet(NamedTuple):
     rows: Iterable[Sequence[object]]
     widths: Sequence[int]
     printed: int = 0  #: the number of printed columns; default: all
+
+
+def list_omitted_sheets(totals: Counter[str]) -> list[str]:
+    """Return the tables that do not fit into a sheet."""
+    return [table for table in SHEETS if totals[table] > MAX_SHEET_ROWS]
 
 
 def list_sheets(

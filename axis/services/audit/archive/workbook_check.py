@@ -22,12 +22,14 @@ from lxml import etree
 
 from axis.errors import AxisError, Lang
 from axis.formats.bounded import SMALL_FILE_BYTES
-from axis.formats.writing import MARK_FORMAT, NUMBER_FORMATS, MarkedCell
+from axis.formats.writing import MARK_FORMAT, NUMBER_FORMATS, MarkedCell, compute_row_height
 from axis.services.audit.archive.layout import MAX_LINE_BYTES
 from axis.services.audit.archive.workbook import Sheet, write_workbook
+from axis.services.audit.export_files import require_one_reading
 
 _STYLES: Final = "xl/styles.xml"
-_ROW: Final = r'<row r="(\d+)"(?: ht="(?:1[5-9]|[2-9]\d|[1-4]\d\d)(?:\.\d+)?" customHeight="1")?>'
+_ROW: Final = r'<row r="(\d+)"(?: ht="(\d+)(?:\.\d+)?" customHeight="1")?>'
+_DEFAULT_HEIGHT_PT: Final = 15
 #: Its groups are the style, a number and a text.
 _CELL: Final = (
     r'<c r="{}\1"(?: s="(\d+)")?(?:/>|><v>([\d.eE+-]+)</v></c>'
@@ -61,6 +63,7 @@ def check_workbook(
         AxisError: ``audit.row-mismatch`` or ``audit.workbook-changed``.
     """
     with zipfile.ZipFile(file) as book:
+        require_one_reading(book)
         checker = _WorkbookChecker(book, path, report_wording)
         sheets = list_sheets("vi")
         if f'name="{sheets[0].name}"' not in checker.read("xl/workbook.xml"):
@@ -144,10 +147,14 @@ class _WorkbookChecker:
     def _check_sheet(self, number: int, sheet: Sheet) -> tuple[int, int]:
         """Return the number of the sheet's notes, and that of its last row."""
         found, notes = self._iter_rows(f"xl/worksheets/sheet{number}.xml"), 0
-        while _compile_row(1).fullmatch(markup := next(found, "")) and notes < _MAX_NOTES:
+        while note := _compile_row(1).fullmatch(markup := next(found, "")):
             notes += 1
+            if note.group(1, 2) != (str(notes), None) or notes > (
+                _MAX_NOTES if self._report_wording else len(sheet.notes)
+            ):
+                self.refuse()
             if not self._report_wording:
-                self._check_row(sheet, notes, markup, sheet.notes[notes - 1 : notes] or [None])
+                self._check_row(sheet, notes, markup, [sheet.notes[notes - 1]])
         if notes != len(sheet.notes) and not self._report_wording:
             self.refuse()
         last, headings = notes + 2, sheet.headings
@@ -181,12 +188,17 @@ class _WorkbookChecker:
             self.refuse()
         if not match or match[1] != str(number):
             raise AxisError("audit.row-mismatch", path=path, row=number, column="A")
-        groups = iter(match.groups()[1:])
+        groups = iter(match.groups()[2:])
         for column, cell, style, figure, text in zip(
             ascii_uppercase, cells, groups, groups, groups, strict=False
         ):
             if not self._shows(cell, self._formats.get(style, "unknown"), figure, text):
                 raise AxisError("audit.row-mismatch", path=path, row=number, column=column)
+        # A lower row would clip its texts. Earlier editions leave no room for marks.
+        values = [each.value if type(each) is MarkedCell else each for each in cells]
+        needed = compute_row_height(values, sheet.widths) if len(cells) > 1 else 0
+        if int(match[2] or _DEFAULT_HEIGHT_PT) + 1 < needed:  # heights are rounded down
+            self.refuse()
 
     def _shows(self, cell: object, shown: str, figure: str | None, text: str | None) -> bool:
         value = cell.value if isinstance(cell, MarkedCell) else cell

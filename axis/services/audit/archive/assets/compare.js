@@ -33,7 +33,7 @@ async function loadReferences(file) {
 /** Returns a copy's root at a size, and what it has outside the file's entries. */
 async function scanCopy(archive, { copy, folder, log, size, root, source }, marked, pace) {
   const { manifest } = archive, { head } = getSeriesPosition(manifest), tree = new MerkleFrontier();
-  const found = { root: tree.root, log, missing: null, late: 0, later: 0, seals: [] };
+  const found = { root: tree.root, log, missing: null, late: 0, later: 0, seals: [], purgedBefore: "" };
   const end = isBounded(manifest) ? manifest.until : manifest.created_at;
   for (let number = 0; tree.size < size; number++) {
     const digits = String(number).padStart(Math.ceil(String(number).length / 3) * 3, "0");
@@ -44,10 +44,14 @@ async function scanCopy(archive, { copy, folder, log, size, root, source }, mark
       const entry = bytes.subarray(at + 2, (at += 2 + bytes[at] * 256 + bytes[at + 1])), position = [log, tree.size];
       tree.add(sha256([0], entry));
       if (tree.size === marked) found.root = tree.root;
-      if (isFiltered(manifest) || (compare(archive.first ?? head, position) <= 0 && compare(position, archive.last) <= 0)) continue;
-      const { time, event, facts } = JSON.parse(toText(entry));
+      if (isFiltered(manifest)) continue;
+      const text = toText(entry), isShown = compare(archive.first ?? head, position) <= 0 && compare(position, archive.last) <= 0;
+      if (isShown && !text.includes(":Readings")) continue; // the file need not cite a seal or a purge that it shows
+      const { time, event, facts } = JSON.parse(text);
       check(typeof time === "string", "audit.not-a-reference", { source });
       if (event.endsWith(":ReadingsRecorded")) found.seals.push(facts);
+      if (event.endsWith(":ReadingsPurge") && compare(position, head) < 0 && facts.before > found.purgedBefore) found.purgedBefore = facts.before;
+      if (isShown) continue;
       if (compare(position, head) >= 0 && time >= end) found.hasEnd = true;
       if (event.endsWith(":LedgerExport") && facts?.sha256 === archive.digest) found.hasRecord = true;
       else if (!selects(manifest, position, time)) continue;
@@ -123,7 +127,7 @@ async function judgeArchive(files, references, pace) {
     const mayBeLost = listGaps(manifest).some(({ log: next, facts }) =>
       !facts.dismissed && getSegment(log) < getSegment(next) && compare([log, size], [facts.common_log, facts.common_size]) > 0);
     const found = copy ? await scanCopy(archive, reference, mark.size, pace) : { root: mark.size === size && reference.root };
-    const { root, missing, seals = [] } = found;
+    const { root, missing } = found;
     const isOver = (other && other.created_at < manifest.created_at) || log < Math.max(...checkpoints.keys());
     const differs = (root && root !== mark.root) || (size > signed && isOver);
     check(!differs || mayBeLost, "audit.history-differs", { source, log });
@@ -132,7 +136,6 @@ async function judgeArchive(files, references, pace) {
       continue;
     }
     check(!missing || compare(missing, getSeriesPosition(manifest).head) >= 0, "audit.rows-missing", { entry: missing?.join("/") });
-    for (const seal of seals) rows.checkSeal(seal);
     confirm(log, mark);
     if (mark.size) sources.add(source);
     if (copy) copies.push({ ...found, isWhole: size >= signed });
@@ -141,6 +144,8 @@ async function judgeArchive(files, references, pace) {
     const link = readLink(log);
     if (link && confirmed.has(parseCheckpoint(log.note).log)) confirm(link.log, marks.get(`${link.log}/${link.size}`));
   }
+  for (const { purgedBefore } of copies) rows.addPurge(purgedBefore);
+  for (const seal of copies.flatMap(({ seals }) => seals)) rows.checkSeal(seal);
   answerCompleteness(verdict, archive, copies);
   answerIndependence(verdict, archive, confirmed, [...sources].join(", "));
   addOwnFindings(verdict, archive);
@@ -205,11 +210,12 @@ function addOwnFindings(verdict, { manifest, rows }) {
   const open = [...rows.claims.values()].filter((claim) => claim !== true).length;
   verdict.limits.push(...[
     ...describeGaps(manifest, true),
-    ...manifest.omitted_sheets.map((table) => ["no-sheet", { table }]),
+    ...(manifest.omitted_sheets ?? []).map((table) => ["no-sheet", { table }]),
     ...Object.entries(rows.underived).sort().map(([name, count]) => [`underived:${name}`, { count }]),
     open && ["open-deliveries", { count: open }],
     unsealed.length === 1 && ["unsealed-day", { day: unsealed[0] }],
     unsealed.length > 1 && ["unsealed", { count: unsealed.length, first: unsealed[0], last: unsealed.at(-1) }],
-    ["statement"],
+    rows.totals.get("statuses") && ["statuses", { count: rows.totals.get("statuses") }],
+    rows.totals.size && ["statement"],
   ].filter(Boolean));
 }

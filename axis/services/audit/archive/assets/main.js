@@ -12,7 +12,7 @@ const TEXTS = {
   unverified: ["NOT VERIFIED", "CHƯA KIỂM CHỨNG"],
   passedWithoutWorkbook: ["No difference was found, but the workbook was not checked", "Không phát hiện sai lệch, nhưng bảng tính chưa được kiểm tra"],
   rowsWithoutWorkbook: [
-    "The CSV rows match the signed ledger, except where a limit below applies. This page did NOT check the workbook audit.xlsx. Read the verified rows on this page, or check the workbook with “axis audit verify”.",
+    "The CSV rows match the signed ledger, except for what is listed below as not checked. This page did NOT check the workbook audit.xlsx. Read the verified rows on this page, or check the workbook with “axis audit verify”.",
     "Dữ liệu trong các tệp CSV khớp với sổ cái đã ký, trừ những nội dung chưa kiểm tra nêu bên dưới. Trang này KHÔNG kiểm tra bảng tính audit.xlsx. Hãy đọc dữ liệu đã kiểm chứng ngay trên trang, hoặc kiểm tra bảng tính bằng lệnh “axis audit verify”."],
   unreadable: ["{path} was changed, moved or deleted after you selected it. Select it again.",
     "Tệp {path} đã bị sửa, di chuyển hoặc xóa sau khi được chọn. Hãy chọn lại."],
@@ -37,7 +37,9 @@ const TEXTS = {
   moreRows: ["Show more", "Xem thêm"],
   "column:recipient": ["Recipient's code, as addressed", "Mã nơi nhận ghi trong gói tin"],
   "column:document_id": ["DocumentId", "Mã định danh văn bản"],
-  "column:status_label": ["Status", "Trạng thái xử lý"],
+  "column:served": ["Code of the office that got it instead", "Mã cơ quan nhận thay"],
+  "column:status": ["Status", "Trạng thái xử lý"],
+  "column:failure": ["Error (operator's statement)", "Lỗi (đơn vị vận hành tự khai)"],
   totals: ["Totals", "Số liệu tổng hợp"],
   statedTotals: ["Totals, as the operator states them", "Số liệu tổng hợp do đơn vị vận hành tự khai"],
   limitCode: [
@@ -78,7 +80,7 @@ function explain(code, facts) {
 
 /** Renders the three questions, each with its answer and the reason. */
 const renderAnswers = (answers) => element("ul", { class: "answers" }, answers.map(([question, answer, reason]) =>
-  element("li", { id: question, "data-answer": answer }, element("strong", {}, say(`question:${question}`), " ", say(answer), "."), element("span", {}, reason))));
+  element("li", { id: question, "data-answer": answer }, element("strong", {}, say(`question:${question}`), " ", say(question === "independent" && answer === "yes" ? "yes-if" : answer), "."), element("span", {}, reason))));
 
 class AuditPage {
   constructor() {

@@ -58,9 +58,13 @@ class TableReader {
       count(row.delivery_id ? "incoming" : "refused");
       if (row.state === "confirmed" && row.received_at) count("received");
     }
-    if (++this.size <= MAX_KEPT_ROWS) this.kept.push(packRow(this.table, row));
     await this.advance();
     return row;
+  }
+
+  /** Keeps a row that has passed its checks, for the reader. */
+  keep(row) {
+    if (++this.size <= MAX_KEPT_ROWS) this.kept.push(packRow(this.table, row));
   }
 }
 
@@ -96,9 +100,15 @@ class RowChecker {
       if (time === claimed) this.claims.set(delivery, isStep || position);
     } else if (event === "ReadingsRecorded") {
       this.seals.push(leaf.facts);
-    } else if (event === "ReadingsPurge" && leaf.facts.before > this.purgedBefore) {
-      this.purgedBefore = leaf.facts.before;
+    } else if (event === "ReadingsPurge") {
+      this.addPurge(leaf.facts.before);
     }
+  }
+
+  /** Takes a purge of the access log, which must have left no record of its days. */
+  addPurge(before) {
+    if (before > this.purgedBefore) this.purgedBefore = before;
+    for (const day of this.days.keys()) check(day >= before, "audit.access-mismatch", { day });
   }
 
   /** Compares the next step with its entry, and the rows of other tables that belong to it. */
@@ -116,6 +126,7 @@ class RowChecker {
     }
     const step = await this.tables.steps.take(cells);
     for (const name of ["event", "status", "reason"]) this.requireWording("steps", `${name}_label`, isLabelOf(step[`${name}_label`], name, step[name]));
+    this.tables.steps.keep(step);
     for (const name of listUnderivedColumns(step)) this.underived[name] = (this.underived[name] ?? 0) + 1;
     if (step.event === "AdministrativeAct") await this.checkChange(step, leaf.facts ?? {});
     else if (step.event === "SubmissionRejection") await this.takeDocument(step, "refusal", { received_at: "", delay_s: "" });
@@ -137,6 +148,7 @@ class RowChecker {
     const row = await this.takeRow("documents", step, { ...Object.fromEntries(SETTINGS.repeated.map((name) => [name, step[name]])), ...cells });
     this.requireWording("documents", "state", row.state !== "confirmed" || row.received_at);
     this.requireWording("documents", "state_label", isLabelOf(row.state_label, labels, row.state));
+    this.tables.documents.keep({ ...row, reason: step.reason });
     return row;
   }
 
@@ -149,7 +161,12 @@ class RowChecker {
 
   async checkChange(step, { role = "", command = "" }) {
     const row = await this.takeRow("changes", step, { role, command });
-    if (row.proven !== "yes") return void this.unprovenChanges++;
+    if (row.proven === "yes") this.checkDetails(step, row);
+    else this.unprovenChanges++;
+    this.tables.changes.keep(row);
+  }
+
+  checkDetails(step, row) {
     const quote = (...names) => names.map((name) => JSON.stringify(row[name])).join();
     const record = `[${quote("package_id", "time", "who", "role", "command")},${row.arguments},${quote("why", "approved_by")}]`;
     this.tables.changes.require(step.body === `sha256:${hashToHex(utf8(record))}`, "arguments");
@@ -170,6 +187,8 @@ class RowChecker {
     for (const name of [...this.totals.keys(), ...Object.keys(this.manifest.totals)]) {
       check((this.totals.get(name) ?? 0) === (this.manifest.totals[name] ?? 0), "audit.total-mismatch", { name });
     }
+    const large = Object.keys(this.tables).filter((name) => this.totals.get(name) > SETTINGS.maxSheetRows);
+    this.requireFormat(JSON.stringify(large) === JSON.stringify(this.manifest.omitted_sheets ?? []));
   }
 
   async checkAccess() {
@@ -177,12 +196,13 @@ class RowChecker {
     for (let last; table.next; ) {
       const row = await table.take(), day = row.local_time.slice(0, 10);
       table.require(row.local_time === toLocalTime(row.time) && (day === last || !days.has(day)), "local_time");
-      check(day >= this.purgedBefore, "audit.access-mismatch", { day });
       if (day !== last) days.set((last = day), { count: 0, hash: new Sha256() });
       days.get(day).hash.update(utf8(`${JSON.stringify(table.columns.slice(0, 8).map((name) => row[name]))}\n`));
       days.get(day).count++;
+      table.keep(row);
     }
     for (const found of days.values()) found.sha256 = toHex(found.hash.digest());
+    this.addPurge(this.purgedBefore);
     for (const seal of this.seals) this.checkSeal(seal);
   }
 

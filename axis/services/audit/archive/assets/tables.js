@@ -1,18 +1,26 @@
 // Keeps and shows the verified rows, because the page does not check the workbook.
 
 const MAX_KEPT_ROWS = 100_000, ROWS_PER_PAGE = 100;
-/** The columns that are shown. Each is compared with the ledger, apart from the cells with a mark. */
+/** The columns that are shown. Labels and sentences are the page's own, made from proven values. */
 const SHOWN_COLUMNS = {
-  documents: ["sign", "sender", "recipient", "local_time", "received_at", "delay_s", "reason_label", "proof", "document_id"],
-  steps: ["local_time", "sign", "event_label", "sender", "recipient", "status_label", "reason_label", "who", "why", "proof"],
-  changes: ["local_time", "who", "description", "approved_by", "proof"],
+  documents: ["sign", "sender", "recipient", "served", "local_time", "received_at", "delay_s", "reason", "proof", "document_id"],
+  steps: ["local_time", "sign", "event", "sender", "recipient", "served", "status", "reason", "who", "why", "proof"],
+  changes: ["local_time", "description", "failure", "proof"],
   access: ["local_time", "who", "action", "criteria", "why"],
 };
 
 /** Returns a row as one new text, which keeps no part of the file in memory. */
 function packRow(table, row) {
-  const marked = row.proven && row.proven !== "yes" ? ["description", "approved_by"] : "document_id" in row ? listUnderivedColumns(row) : [];
-  return JSON.stringify([row.delivery_id, ...SHOWN_COLUMNS[table].map((name) => row[name] + (marked.includes(name) && row[name] ? " *" : ""))]);
+  const cells = { ...row };
+  if (cells.sign && table !== "access" && listUnderivedColumns(row).includes("sign")) cells.sign += " *";
+  if (table === "changes") cells.description = row.proven === "yes" ? describeChange(row) : `${row.description} *`;
+  return JSON.stringify([row.delivery_id, ...SHOWN_COLUMNS[table].map((name) => cells[name])]);
+}
+
+function formatCell(column, value) {
+  if (column === "delay_s") return formatDelay(value);
+  if (column in SETTINGS.labels) return pick(getLabels(column, value));
+  return Array.isArray(value) ? pick(value) : /_(time|at)$/.test(column) ? formatLocalTime(value) : value;
 }
 
 class RowsView {
@@ -27,7 +35,7 @@ class RowsView {
     const isUnsealed = table === "access" && !checker.sealedDays.has(cells[0].slice(0, 10));
     const isCited = table === "documents" && Array.isArray(checker.claims.get(delivery));
     return SHOWN_COLUMNS[table].map((name, place) => {
-      const text = name === "delay_s" ? formatDelay(cells[place]) : /_(time|at)$/.test(name) ? formatLocalTime(cells[place]) : cells[place];
+      const text = formatCell(name, cells[place]);
       return text && (isUnsealed || (isCited && ["received_at", "delay_s"].includes(name))) ? `${text} *` : text;
     });
   }
@@ -37,11 +45,10 @@ class RowsView {
     const found = wanted ? kept.filter((each) => this.listCells(each).join("\n").toLowerCase().includes(wanted)) : kept;
     const headings = SHOWN_COLUMNS[table].map((name) => {
       const sheets = [SETTINGS.sheets[table], ...Object.values(SETTINGS.sheets)];
-      const heading = pick(TEXTS[`column:${name}`] ?? sheets.find((sheet) => sheet[2][name])[2][name]);
-      return name === "description" ? say("partly-stated", { heading }) : heading;
+      return pick(TEXTS[`column:${name}`] ?? sheets.map(([, , columns]) => columns[name] ?? columns[`${name}_label`]).find(Boolean));
     });
     const renderRow = (packed) => element("tr", {}, this.listCells(packed).map((text, place) =>
-      element("td", { "data-label": [headings[place]].flat().join("") }, isolate(text))));
+      element("td", { "data-label": headings[place] }, isolate(text))));
     const onclick = () => {
       this.limit += 10 * ROWS_PER_PAGE;
       this.drawRows();

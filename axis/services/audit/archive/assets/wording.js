@@ -27,7 +27,7 @@ function describeArgument(name, value) {
   }
   const text = value === true ? "" : value === false ? "False" : String(value ?? "None");
   const mark = (code) => CODE_MARK + code + CODE_MARK;
-  if (text && /^(system|link)/.test(name)) return mark(text);
+  if (/^(system|link)/.test(name) && /^[\p{L}\p{N}_.-]+$/u.test(text)) return mark(text);
   return new RegExp(`^(${SETTINGS.officeArguments})$`).test(name) ? text.replace(/[\p{L}\p{N}_.-]+/gu, mark) : text;
 }
 
@@ -53,25 +53,34 @@ function formatChange({ who, command, why, approved_by: approver, failure }, pai
   return collapseSpaces(`${parts.filter(Boolean).join(". ")}.`);
 }
 
-/** Returns whether a text equals an expected sentence, in which any name may precede a code. */
+/** Returns whether a text equals an expected sentence, in which a name may precede a code. */
 function matchWithNames(text, expected) {
   let ends = [0]; // the lengths of the text's prefixes that match the pieces so far
   expected.split(/\ud800/u).forEach((piece, place) => {
     const next = new Set(ends.filter((end) => text.startsWith(piece, end)).map((end) => end + piece.length));
-    const named = ` (${piece})`;
-    let at = place % 2 && ends.length ? text.indexOf(named, ends[0]) : -1;
-    for (; at >= 0; at = text.indexOf(named, at + named.length)) next.add(at + named.length);
-    ends = [...next].sort((a, b) => a - b);
+    const suffix = ` (${piece})`;
+    for (const end of place % 2 ? ends : []) {
+      const stop = text.indexOf(suffix, end);
+      if (stop > end && new RegExp(`^${SETTINGS.namePattern}$`, "u").test(text.slice(end, stop))) next.add(stop + suffix.length);
+    }
+    ends = [...next];
   });
   return ends.includes(text.length);
 }
 
-function hasTrueDescription(change) {
-  const text = change.description;
+function listArguments(change) {
   // Large numbers keep their digits.
   const parsed = JSON.parse(change.arguments, (_, value, context) => (typeof value === "number" ? context?.source ?? value : value));
-  const pairs = Object.keys(parsed).sort().map((name) => [name, parsed[name]]);
-  return [0, 1].some((side) => {
+  return Object.keys(parsed).sort().map((name) => [name, parsed[name]]);
+}
+
+/** Returns the sentence of a change with only its proven facts, in English and Vietnamese. */
+const describeChange = (change) => [1, 0].map((side) =>
+  formatChange({ ...change, failure: "" }, listArguments(change), side).replace(/\ud800/gu, ""));
+
+function hasTrueDescription(change) {
+  const text = change.description, pairs = listArguments(change);
+  return text === collapseSpaces(text) && [0, 1].some((side) => {
     const findPlace = ([name]) => text.search(`[(;] ?${getArgumentLabel(name, side).replace(/[^\p{L}\p{N}]/gu, ".")}[:;)]`);
     const asWritten = () => [...pairs].sort((a, b) => findPlace(a) - findPlace(b)); // version 1.2.0 did not sort them
     return matchWithNames(text, formatChange(change, pairs, side)) || matchWithNames(text, formatChange(change, asWritten(), side));
