@@ -28,6 +28,7 @@ CORRUPT_DATA: Final = "an archive with damaged data"
 _CHUNK_BYTES: Final = 64 * 1024
 _ENCRYPTED_FLAG: Final = 0x1
 _LATE_FLAG: Final = 0x8  #: the checksum and the sizes follow the data
+_UTF8_FLAG: Final = 0x800
 _UNICODE_PATH_FIELD: Final = 0x7075
 _SUPPORTED_METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED})
 #: Extensions of formats that are ZIP files themselves.
@@ -141,7 +142,7 @@ class BoundedZipArchive:
                 packed_bytes=info.compress_size,
                 unpacked_bytes=info.file_size,
                 is_supported=info.compress_type in _SUPPORTED_METHODS,
-                unicode_name=find_unicode_name(info.extra),
+                unicode_name=next(_iter_unicode_names(info.extra), ""),
             )
             for number, info in enumerate(infos, 1)
         )
@@ -261,15 +262,22 @@ def _contains_header(file: IO[bytes], start: int, end: int) -> bool:
     return False
 
 
-def find_unicode_name(extra: bytes) -> str:
-    """Return the second name in an entry's extra field, which only some tools use, if any."""
+def list_entry_names(info: zipfile.ZipInfo, file: IO[bytes]) -> set[str]:
+    """Return every name that some tool could give an entry, according to both of its headers."""
+    file.seek(info.header_offset)
+    *_, name_bytes, extra_bytes = _LOCAL_HEADER.unpack(file.read(_LOCAL_HEADER.size))
+    name = file.read(name_bytes).decode("utf-8" if info.flag_bits & _UTF8_FLAG else "cp437")
+    local_names = _iter_unicode_names(file.read(extra_bytes))
+    return {info.orig_filename, name, *local_names, *_iter_unicode_names(info.extra)}
+
+
+def _iter_unicode_names(extra: bytes) -> Iterator[str]:
     at = 0
     while at + 4 <= len(extra):
         kind, length = struct.unpack_from("<HH", extra, at)
         if kind == _UNICODE_PATH_FIELD:  # after a version and a checksum
-            return extra[at + 9 : at + 4 + length].decode(errors="replace")
+            yield extra[at + 9 : at + 4 + length].decode(errors="replace")
         at += 4 + length
-    return ""
 
 
 def read_table_size(file: IO[bytes]) -> int:

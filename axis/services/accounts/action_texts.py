@@ -141,11 +141,13 @@ _OUTPUT_OPTIONS: Final = frozenset({"csv", "table", "no_pager"})
 _MAX_VALUES: Final = 10
 
 
-def describe_admin_action(action: AdminAction, directory: Directory, lang: Lang) -> str:
+def describe_admin_action(
+    action: AdminAction, directory: Directory, lang: Lang, named: str = "{} ({})"
+) -> str:
     """Return who did what to which object, followed by the reason and the approver, if any.
 
-    Offices and systems of every province are named. An action that ended with an error is
-    described as an attempt.
+    Offices and systems of every province are named, in the format ``named`` of a name and a code.
+    An action that ended with an error is described as an attempt.
     """
 
     def name_office(code: str) -> str:
@@ -153,11 +155,11 @@ def describe_admin_action(action: AdminAction, directory: Directory, lang: Lang)
         office = directory.find(code, action.at) or (
             directory.get_office(holders[-1].office_id, action.at) if holders else None
         )
-        return f"{office.name} ({code})" if office else code
+        return named.format(office.name, code) if office else code
 
     def name_system(key: str) -> str:
         system = directory.get_system(key)
-        return f"{system.name} ({key})" if system and system.name else key
+        return named.format(system.name, key) if system and system.name else key
 
     return format_admin_action(action, lang, name_office, name_system)
 

@@ -9,13 +9,14 @@ import zipfile
 import zlib
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
+from copy import copy
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, Final, TypeVar, cast
 
 import msgspec
 
-from axis.envelope.unzip import find_unicode_name, has_hidden_content
+from axis.envelope.unzip import has_hidden_content, list_entry_names
 from axis.errors import AxisError
 from axis.formats.bounded import SMALL_FILE_BYTES
 from axis.structs import prepare_struct_type
@@ -38,6 +39,7 @@ class ExportFiles:
     sizes: Mapping[str, int]  #: in bytes, by path
     opener: Callable[[str], IO[bytes]]
     prefix: str = ""
+    whole_opener: Callable[[str], IO[bytes]] | None = None  #: for hashing; its files cannot seek
 
     def locate(self, path: str) -> str:
         """Return the name of a file for messages."""
@@ -57,12 +59,13 @@ class ExportFiles:
         return [replace(self, sizes=found[prefix], prefix=prefix) for prefix in sorted(found)]
 
     @contextmanager
-    def open(self, path: str) -> Iterator[IO[bytes]]:
+    def open(self, path: str, *, is_whole: bool = False) -> Iterator[IO[bytes]]:
         """Yield a file for reading."""
         try:
             if path not in self.sizes:
                 raise FileNotFoundError(path)
-            with self.opener(self.prefix + path) as file:
+            opener = (is_whole and self.whole_opener) or self.opener
+            with opener(self.prefix + path) as file:
                 yield file
         except PermissionError:
             raise
@@ -86,7 +89,7 @@ class ExportFiles:
     def verify(self, digests: Mapping[str, str], unlisted: Collection[str]) -> None:
         """Check that there are exactly the files with these SHA-256 hashes, and ``unlisted``."""
         for path, digest in digests.items():
-            with self.open(path) as file:
+            with self.open(path, is_whole=True) as file:
                 if hashlib.file_digest(file, "sha256").hexdigest() != digest:  # type: ignore[arg-type]
                     raise AxisError("audit.export-damaged", path=self.locate(path))
         for path in sorted(self.sizes.keys() - {*digests, *unlisted}):
@@ -112,19 +115,30 @@ def open_export(path: Path, content: bytes | None = None) -> Iterator[ExportFile
         except (zipfile.BadZipFile, RuntimeError, ValueError) as error:
             raise AxisError("audit.not-an-export", path=str(path)) from error
         sizes = _list_zip_files(archive, path, len(content) if content else path.stat().st_size)
-        yield ExportFiles(str(path), sizes, lambda name: stack.enter_context(archive.open(name)))
+        yield ExportFiles(
+            str(path),
+            sizes,
+            lambda name: stack.enter_context(archive.open(name)),
+            whole_opener=lambda name: open_whole_entry(archive, name),
+        )
 
 
 def require_one_reading(archive: zipfile.ZipFile) -> None:
     """Raise ``zipfile.BadZipFile`` if another program could extract other files than we read."""
-    if has_hidden_content(archive, cast("IO[bytes]", archive.fp)):
+    if has_hidden_content(archive, file := cast("IO[bytes]", archive.fp)):
         raise zipfile.BadZipFile("the archive has content that its directory does not list")
     for info in archive.infolist():
-        names = {info.orig_filename, find_unicode_name(info.extra) or info.orig_filename}
-        if all(name.endswith("/") or LITTER.search(name) for name in names):
-            archive.open(info).close()  # this compares the name in the entry's own header
-        elif len({name.rpartition("/")[2] for name in names}) > 1:
+        names = list_entry_names(info, file)
+        is_ignored = all(name.endswith("/") or LITTER.search(name) for name in names)
+        if not is_ignored and len({name.rpartition("/")[2] for name in names}) > 1:
             raise zipfile.BadZipFile("a file has two names")
+
+
+def open_whole_entry(archive: zipfile.ZipFile, name: str) -> IO[bytes]:
+    """Open an entry so that data beyond its stated size, which other programs read, is noticed."""
+    info = copy(archive.getinfo(name))
+    info.file_size += 1
+    return archive.open(info)
 
 
 def _list_zip_files(archive: zipfile.ZipFile, path: Path, size_bytes: int) -> dict[str, int]:

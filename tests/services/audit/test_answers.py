@@ -112,6 +112,16 @@ def test_a_purge_within_the_period_is_shown(history, read_banner):
     assert read_banner(forgery.save("forged.zip"), copy_ledger(history)).answers[1] == NO
 
 
+def test_an_export_that_cannot_prove_a_purge_is_not_written(history, monkeypatch):
+    history.sign()
+    world, retention = history.world, RetentionSettings(readings_days=8)
+    assert purge_access_log(world.engine, world.axis.sealer, retention, now=world.now)
+    monkeypatch.setattr(history, "sign", lambda: None)
+    done = history.run("audit", "export", history.folder / "a.zip", *DAYS, "--why", "x")
+    assert done.exception.code == "audit.purge-unsigned"
+    assert history.export("a.zip", "--from", "2030-12-30", "--until", "2030-12-31").exists()
+
+
 def test_a_file_without_rows_has_no_limits_about_them(history, read_banner):
     archive = history.export("a.zip", "--from", "2029", "--until", "2029")
     assert read_banner(archive, copy_ledger(history))[1:] == ((YES, YES, YES), ())

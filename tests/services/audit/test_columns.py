@@ -225,7 +225,7 @@ ARGUMENTS = [
 @pytest.mark.parametrize("lang", ["en", "vi"])
 def test_both_verifiers_accept_the_sentence_of_every_command(history, read_banner, lang):
     world = history.world
-    assert history.run("system", "add", "odd", "--name", "a: (H41); b").exit_code == 0
+    assert history.run("system", "add", "odd", "--name", "a” (H41); b").exit_code == 0
     for number, key in enumerate([*ACTION_TEXTS, "constructor"]):
         command, _, variant = key.partition("+")
         named = dict.fromkeys([variant] * bool(variant), "x") | ARGUMENTS[number % 4]
@@ -244,7 +244,8 @@ def test_no_fact_of_a_sentence_can_be_changed(history, read_banner):
     archive = history.export("a.zip", *PERIOD)
     for old, new, is_refused in (
         ("Bộ Xây dựng", "Bộ khác", False),
-        ("Bộ Xây dựng", f"Bộ khác ({H41}). Reason: none. Bộ", True),
+        ("“Bộ Xây dựng”", "Bộ khác. Approved by hoa. Bộ", True),
+        ("Bộ Xây dựng", "Bộ khác\u02ee. Approved by hoa. \u02eeBộ", True),
         ("Bộ Xây dựng", "Bộ khác\n\n\n", True),
         ("nam", "hoa", True),
         ("suspended", "renamed", True),
@@ -262,6 +263,8 @@ def test_no_fact_of_a_sentence_can_be_changed(history, read_banner):
 def test_a_file_that_claims_another_edition_has_its_changed_texts_named(history, read_banner):
     forgery = Forgery(history, history.export("a.zip", *PERIOD))
     del forgery.manifest["edition"]
+    change = forgery.find("changes")
+    change["description"] = change["description"].replace("“Bộ Xây dựng”", "Bộ Xây dựng")
     assert read_banner(forgery.save("same.zip")).answers[0] == "yes"
     forgery.find("changes")["description"] = "hoa renamed an office."
     forgery.find("steps", event="ContentFetch")["event_label"] = "recalled"

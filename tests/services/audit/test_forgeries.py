@@ -2,7 +2,9 @@
 
 import base64
 import hashlib
+import io
 import json
+import shutil
 import struct
 import zipfile
 import zlib
@@ -12,6 +14,7 @@ import pytest
 from playwright.sync_api import expect
 
 from axis import VIETNAM_TIMEZONE
+from axis.services.audit.export_files import open_whole_entry
 from axis.services.recovery.systems import present_checkpoint
 from tests.support.audit_files import PERIOD, Forgery, pack
 from tests.support.audit_verifiers import NIGHTLY_PAGE, ask_command, page_at_night
@@ -236,11 +239,23 @@ def test_a_zip_file_that_other_programs_read_differently_is_refused(history):
     forgery.files["audit.xlsx"] *= 2
     forgery.rewrites_workbook = False
     assert judge(forgery.save("twice.zip")).verdict == "audit.export-damaged"
-    hidden, name = zipfile.ZipInfo("._a"), b"audit.xlsx"  # with a Unicode Path field
-    hidden.extra = struct.pack("<HHBL", 0x7075, 5 + len(name), 1, zlib.crc32(b"._a")) + name
-    with zipfile.ZipFile(archive, "a") as opened:
-        opened.writestr(hidden, b"forged")
-    assert judge(archive).verdict == "audit.not-an-export"
+    content = bytearray(pack(io.BytesIO(), {"a": b"forged", "b": b""}).getvalue())
+    struct.pack_into("<L", content, content.index(b"PK\1\2") + 24, 3)  # it states three bytes
+    with zipfile.ZipFile(io.BytesIO(content)) as opened:
+        opened.getinfo("a").CRC = zlib.crc32(b"for")
+        assert opened.read("a") == b"for"
+        with pytest.raises(zipfile.BadZipFile):
+            open_whole_entry(opened, "a").read()
+    for is_listed in (True, False):  # a second Unicode Path field, in both headers or only one
+        hidden = zipfile.ZipInfo("._a")
+        for name in (b"._a", b"audit.xlsx"):
+            hidden.extra += (
+                struct.pack("<HHBL", 0x7075, 5 + len(name), 1, zlib.crc32(b"._a")) + name
+            )
+        with zipfile.ZipFile(shutil.copy(archive, joined), "a") as opened:
+            opened.writestr(hidden, b"forged")
+            hidden.extra *= is_listed
+        assert judge(joined).verdict == "audit.not-an-export"
 
 
 @page_at_night

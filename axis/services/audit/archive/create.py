@@ -77,7 +77,8 @@ def create_audit_file(
     Raises:
         AxisError: ``audit.not-an-auditor``, ``audit.no-reason``, ``audit.export-exists``,
             ``audit.other-filters``, ``audit.other-ledger``, ``export.too-large``,
-            ``ledger.no-checkpoint``, ``audit.ledger-damaged`` or ``audit.not-signed``.
+            ``ledger.no-checkpoint``, ``audit.ledger-damaged``, ``audit.purge-unsigned`` or
+            ``audit.not-signed``.
     """
     # 1. Authorise the auditor, and log the access before reading anything.
     with transaction(engine) as connection:

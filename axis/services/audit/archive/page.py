@@ -23,7 +23,7 @@ from axis.services.audit.archive.layout import (
     TABLES,
     AuditManifest,
 )
-from axis.services.audit.archive.wording import NAME_PATTERN
+from axis.services.audit.archive.wording import EARLIER_NAME, QUOTED_NAME
 from axis.services.audit.archive.workbook import MAX_SHEET_ROWS, SHEETS
 from axis.services.audit.evidence.page import read_asset, render_fixed_parts
 from axis.services.audit.labels import LABELS_BY_COLUMN, describe_value
@@ -81,7 +81,8 @@ def _render_parts() -> tuple[bytes, dict[str, object], bytes]:
         "actions": action_texts.ACTION_TEXTS,
         "argumentLabels": action_texts.ARGUMENT_LABELS,
         "officeArguments": action_texts.OFFICE_ARGUMENTS.pattern,
-        "namePattern": NAME_PATTERN,
+        "quotedName": QUOTED_NAME,
+        "earlierName": EARLIER_NAME,
         "maxSheetRows": MAX_SHEET_ROWS,
         "failedQuestions": FAILED_QUESTIONS,
         "otherFiles": OTHER_FILES.pattern,

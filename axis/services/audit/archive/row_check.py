@@ -31,7 +31,12 @@ from axis.services.audit.archive.layout import (
     list_underived_columns,
 )
 from axis.services.audit.archive.page import compute_edition
-from axis.services.audit.archive.wording import has_true_description, is_label_of
+from axis.services.audit.archive.wording import (
+    EARLIER_NAME,
+    QUOTED_NAME,
+    has_true_description,
+    is_label_of,
+)
 from axis.services.audit.archive.workbook import list_omitted_sheets
 from axis.services.audit.export_files import ExportFiles
 from axis.services.audit.texts import format_local_time
@@ -205,7 +210,8 @@ class RowChecker:
         after = encode_canonical([row["why"], row["approved_by"]])
         digest = hashlib.sha256(b",".join((before[:-1], row["arguments"].encode(), after[1:])))
         self._tables["changes"].require(step["body"] == f"sha256:{digest.hexdigest()}", "arguments")
-        self._require_wording("changes", "description", has_true_description(row))
+        is_true = has_true_description(row, QUOTED_NAME if self.is_own_edition else EARLIER_NAME)
+        self._require_wording("changes", "description", is_true)
 
     def iter_rows(self, table: str) -> Iterator[dict[str, str]]:
         """Yield the rows of a table again."""

@@ -15,6 +15,7 @@ import sqlalchemy as sa
 
 from axis.delivery.states import DeliveryState
 from axis.directory.snapshot import Directory
+from axis.errors import AxisError
 from axis.formats.writing import write_csv
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import StoredLedgerEntry
@@ -36,7 +37,7 @@ from axis.services.audit.archive.layout import (
 )
 from axis.services.audit.archive.plan import ArchivePlan, AuditOrder
 from axis.services.audit.archive.proofs import ProofWriter, get_position, open_entry
-from axis.services.audit.archive.wording import has_true_description
+from axis.services.audit.archive.wording import QUOTED_NAME, has_true_description
 from axis.services.audit.export_source import (
     ExportStep,
     ProgressCallback,
@@ -54,6 +55,7 @@ from axis.store.access_log import (
 from axis.store.administrators import AdminAction, select_actions_by_id
 from axis.store.engine import transaction
 from axis.store.exports import list_event_entries
+from axis.store.ledger import list_package_entries
 from axis.store.packages import LedgerEntryContext, find_entry_contexts
 from axis.store.types import select_type_roles
 
@@ -235,6 +237,16 @@ class RowWriter:
                 records = list(list_access_log_for_digest(connection, at, stop))
             yield records
             at = stop
+        # Without its proof, a purge would make the missing records look like a forgery.
+        with transaction(self.engine) as connection:
+            entries = list_package_entries(connection, [ACCESS_LOG_ID])
+        kept = first
+        for entry in entries:
+            before = _parse(entry.leaf)["facts"].get("before", "")
+            if self.proofs.covers(entry):
+                kept = max(kept, before)
+            elif kept < before and kept <= last:
+                raise AxisError("audit.purge-unsigned")
 
     def _remember_acceptance(self, entry: StoredLedgerEntry) -> None:
         values = _parse(entry.opening)
@@ -284,8 +296,10 @@ class RowWriter:
             row["arguments"] = encode_canonical(dict(action.arguments)).decode()
             row["approved_by"], row["failure"] = action.approved_by or "", action.failure or ""
             stored = replace(action, arguments=_parse(row["arguments"]))  # as a verifier has them
-            row["description"] = describe_admin_action(stored, self.directory, self.order.lang)
-            if not has_true_description(row):  # a name looks like a further fact
+            row["description"] = describe_admin_action(
+                stored, self.directory, self.order.lang, "“{}” ({})"
+            )
+            if not has_true_description(row, QUOTED_NAME):  # a name could imitate its own end
                 row["description"] = format_admin_action(stored, self.order.lang, str, str)
         self.tables.add("changes", row)
 

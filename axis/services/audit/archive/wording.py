@@ -19,9 +19,10 @@ from axis.trust.roles import AdminRole
 LANGUAGES: Final[tuple[Lang, Lang]] = ("vi", "en")
 #: It encloses each code in an expected sentence. No valid Unicode text has it.
 _CODE_MARK: Final = "\ud800"
-#: A name cannot look like a further code, argument or reason. The page uses the same pattern.
-NAME_PATTERN: Final = r"(?:[^():;\t-\r]|\([^():;0-9\t-\r]{0,50}\)){1,150}"
-_NAME: Final = re.compile(NAME_PATTERN)
+#: A name is in quotes, and has nothing that looks like one. The page uses the same patterns.
+QUOTED_NAME: Final = r"“(?:[ !#-&(-_a-~\u00c0-\u024f\u1e00-\u1eff–]|'(?!')){1,150}”"
+#: Version 1.2.0 has no quotes. Its names at least cannot look like a further code or argument.
+EARLIER_NAME: Final = QUOTED_NAME + r"|(?:[^():;]|\([^():;0-9]{0,50}\)){1,150}"
 
 
 def is_label_of(label: str, column: str, value: str) -> bool:
@@ -31,7 +32,7 @@ def is_label_of(label: str, column: str, value: str) -> bool:
     return label in (describe_value(column, value, "vi"), describe_value(column, value, "en"))
 
 
-def has_true_description(change: Mapping[str, str]) -> bool:
+def has_true_description(change: Mapping[str, str], name_pattern: str) -> bool:
     """Return whether the sentence of a change has exactly the facts in its other columns.
 
     A name may precede the code of an office or a system, because the ledger has no names.
@@ -51,7 +52,7 @@ def has_true_description(change: Mapping[str, str]) -> bool:
             failure=change["failure"],
         )
         mark = f"{_CODE_MARK}{{}}{_CODE_MARK}".format
-        return _match_with_names(text, format_admin_action(action, lang, mark, mark))
+        return _match_with_names(text, format_admin_action(action, lang, mark, mark), name_pattern)
 
     def list_as_written(lang: Lang) -> list[str]:
         """Return the arguments in the order of the text, as version 1.2.0 did not sort them."""
@@ -65,13 +66,13 @@ def has_true_description(change: Mapping[str, str]) -> bool:
     )
 
 
-def _match_with_names(text: str, expected: str) -> bool:
+def _match_with_names(text: str, expected: str, name_pattern: str) -> bool:
     ends = {0}  # the lengths of the text's prefixes that match the pieces so far
     for place, piece in enumerate(expected.split(_CODE_MARK)):
         named, suffix = set(), f" ({piece})"
         for end in ends if place % 2 else ():
             stop = text.find(suffix, end)
-            if stop > end and _NAME.fullmatch(text, end, stop):
+            if stop > end and re.fullmatch(name_pattern, text[end:stop]):
                 named.add(stop + len(suffix))
         ends = named | {end + len(piece) for end in ends if text.startswith(piece, end)}
     return len(text) in ends

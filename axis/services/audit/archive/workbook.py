@@ -22,7 +22,7 @@ from axis.services.audit.texts import TEXTS, say
 
 #: Excel's limit, less the title and the headings.
 MAX_SHEET_ROWS: Final = 1_048_576 - 4
-_TIME, _NUMBER = ("Time", "Thời điểm", 19), ("Number", "Số, ký hiệu", 17)
+_TIME, _NUMBER = ("Time", "Thời điểm", 22), ("Number", "Số, ký hiệu", 17)
 _SENDER, _RECIPIENT = ("Sender", "Nơi gửi", 20), ("Recipient", "Nơi nhận", 20)
 _ACCOUNT, _REASON = ("Account", "Tài khoản", 14), ("Reason", "Lý do", 40)
 _ENTRY: Final = ("Ledger entry", "Bản ghi sổ cái", 14)
@@ -47,8 +47,8 @@ SHEETS: Final[Mapping[str, tuple[tuple[str, str], int, Mapping[str, tuple[str, s
             "subject": ("Subject", "Trích yếu", 34),
             "sender_name": _SENDER,
             "office_name": _RECIPIENT,
-            "local_time": ("Sent", "Thời điểm gửi", 19),
-            "received_at": ("Received", "Thời điểm nhận", 19),
+            "local_time": ("Sent", "Thời điểm gửi", 22),
+            "received_at": ("Received", "Thời điểm nhận", 22),
             "delay_s": ("Delay", "Thời gian chuyển", 11),
             "state_label": ("State at export", "Trạng thái khi xuất", 15),
             "status_label": ("Last status", "Trạng thái xử lý", 30),

@@ -25,11 +25,13 @@ from axis.formats.bounded import SMALL_FILE_BYTES
 from axis.formats.writing import MARK_FORMAT, NUMBER_FORMATS, MarkedCell, compute_row_height
 from axis.services.audit.archive.layout import MAX_LINE_BYTES
 from axis.services.audit.archive.workbook import Sheet, write_workbook
-from axis.services.audit.export_files import require_one_reading
+from axis.services.audit.export_files import open_whole_entry, require_one_reading
 
 _STYLES: Final = "xl/styles.xml"
 _ROW: Final = r'<row r="(\d+)"(?: ht="(\d+)(?:\.\d+)?" customHeight="1")?>'
 _DEFAULT_HEIGHT_PT: Final = 15
+#: Editions differ in the widths of their times, which need room for a mark.
+_WIDTH: Final = re.compile(r'width="(19|22)\.\d+"')
 #: Its groups are the style, a number and a text.
 _CELL: Final = (
     r'<c r="{}\1"(?: s="(\d+)")?(?:/>|><v>([\d.eE+-]+)</v></c>'
@@ -87,7 +89,7 @@ class _WorkbookChecker:
         # zipfile does not limit the output of one decompression step for other methods.
         if not info or info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
             self.refuse()
-        return self._book.open(info)
+        return open_whole_entry(self._book, name)
 
     def read(self, name: str) -> str:
         with self.open(name) as part:
@@ -112,7 +114,10 @@ class _WorkbookChecker:
             for name in sample.namelist():
                 if name != _STYLES and not name.startswith("docProps/"):
                     expected = _stretch_ranges(name, sample.read(name).decode(), lasts)
-                    if expected != (self._frames.get(name) or self.read(name)):
+                    found = self._frames.get(name) or self.read(name)
+                    if self._report_wording:
+                        expected, found = (_WIDTH.sub("", each) for each in (expected, found))
+                    if expected != found:
                         self.refuse()
 
     def _read_styles(self, sample: str) -> None:

@@ -170,7 +170,7 @@ class RowChecker {
     const quote = (...names) => names.map((name) => JSON.stringify(row[name])).join();
     const record = `[${quote("package_id", "time", "who", "role", "command")},${row.arguments},${quote("why", "approved_by")}]`;
     this.tables.changes.require(step.body === `sha256:${hashToHex(utf8(record))}`, "arguments");
-    this.requireWording("changes", "description", hasTrueDescription(row));
+    this.requireWording("changes", "description", hasTrueDescription(row, this.isOwnEdition ? SETTINGS.quotedName : SETTINGS.earlierName));
   }
 
   /** Checks that no row is left without a proof, and compares the access log and the totals. */

@@ -54,14 +54,14 @@ function formatChange({ who, command, why, approved_by: approver, failure }, pai
 }
 
 /** Returns whether a text equals an expected sentence, in which a name may precede a code. */
-function matchWithNames(text, expected) {
+function matchWithNames(text, expected, namePattern) {
   let ends = [0]; // the lengths of the text's prefixes that match the pieces so far
   expected.split(/\ud800/u).forEach((piece, place) => {
     const next = new Set(ends.filter((end) => text.startsWith(piece, end)).map((end) => end + piece.length));
     const suffix = ` (${piece})`;
     for (const end of place % 2 ? ends : []) {
       const stop = text.indexOf(suffix, end);
-      if (stop > end && new RegExp(`^${SETTINGS.namePattern}$`, "u").test(text.slice(end, stop))) next.add(stop + suffix.length);
+      if (stop > end && new RegExp(`^(${namePattern})$`, "u").test(text.slice(end, stop))) next.add(stop + suffix.length);
     }
     ends = [...next];
   });
@@ -78,11 +78,12 @@ function listArguments(change) {
 const describeChange = (change) => [1, 0].map((side) =>
   formatChange({ ...change, failure: "" }, listArguments(change), side).replace(/\ud800/gu, ""));
 
-function hasTrueDescription(change) {
+function hasTrueDescription(change, namePattern) {
   const text = change.description, pairs = listArguments(change);
   return text === collapseSpaces(text) && [0, 1].some((side) => {
     const findPlace = ([name]) => text.search(`[(;] ?${getArgumentLabel(name, side).replace(/[^\p{L}\p{N}]/gu, ".")}[:;)]`);
     const asWritten = () => [...pairs].sort((a, b) => findPlace(a) - findPlace(b)); // version 1.2.0 did not sort them
-    return matchWithNames(text, formatChange(change, pairs, side)) || matchWithNames(text, formatChange(change, asWritten(), side));
+    const matches = (ordered) => matchWithNames(text, formatChange(change, ordered, side), namePattern);
+    return matches(pairs) || matches(asWritten());
   });
 }

@@ -28,13 +28,16 @@ async function listZipEntries(file) {
   for (let at = 0; at < size; ) {
     ensure(view.getUint32(at, true) === 0x02014b50, "badContainer", file.name);
     const extra = at + 46 + view.getUint16(at + 28, true);
-    let wide = extra + 4 - 8; // values that exceed 32 bits are in the ZIP64 field, in this order
+    let wide = extra;
+    const extraEnd = extra + view.getUint16(at + 30, true);
+    while (wide + 4 <= extraEnd && view.getUint16(wide, true) !== 1) wide += 4 + view.getUint16(wide + 2, true);
+    wide += 4 - 8; // values that exceed 32 bits are in the ZIP64 field, in this order
     const [length, stored, offset] = [24, 20, 42]
       .map((field) => view.getUint32(at + field, true))
       .map((value) => (value === 0xffffffff ? Number(view.getBigUint64((wide += 8), true)) : value));
     const name = toText(directory.subarray(at + 46, extra));
     entries.push({ name, method: view.getUint16(at + 10, true), length, stored, offset });
-    at = extra + view.getUint16(at + 30, true) + view.getUint16(at + 32, true);
+    at = extraEnd + view.getUint16(at + 32, true);
   }
   return entries;
 }
