@@ -22,12 +22,13 @@ def test_an_export_does_not_use_the_systems_temporary_folder(history, monkeypatc
 
 
 # The disk fills while the rows, the sheets and the finished workbook are written.
+@pytest.mark.root
 @pytest.mark.parametrize("size", ["100k", "500k", "700k"])
 def test_a_full_disk_gives_a_clear_error_and_leaves_nothing(history, size):
     (disk := history.folder / "disk").mkdir()
-    mount = ["unshare", "-rm", "sh", "-c", MOUNT, size, str(disk)]
+    mount = ["unshare", "--mount", "sh", "-c", MOUNT, size, str(disk)]
     if not shutil.which("unshare") or subprocess.run([*mount, "true"], check=False).returncode:
-        pytest.skip("this account cannot create a mount namespace")
+        pytest.skip("needs the right to mount a file system")
     history.run("ledger", "key")  # it writes the settings
     config = history.world.axis.settings.path("axis.toml")
     command = [sys.executable, "-m", "cli", "--config", config, "audit", "export", disk / "a.zip"]
