@@ -82,6 +82,7 @@ def test_the_readme_quotes_the_example_program():
 def test_the_examples_run_on_the_trial_installation(tmp_path: Path):
     checkout = Checkout(tmp_path)
     checkout.run("sh clients/practice.sh", exit_code=3)
+    checkout.run("./run serve --no-such-option", exit_code=3)
     try:
         checkout.run("./run serve")
         checkout.follow_readme()
