@@ -21,7 +21,7 @@ _SEPARATOR_PATTERN: Final = re.compile(r"(?:(?<!\s)\s+)?[,;+&\n]\s*|(?<!\s)\s+(?
 _CODE_PATTERN: Final = re.compile(r"\S*\d\S*")
 _NEW_CODE_PATTERN: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
 #: The prefix that QCVN 102 adds to the QĐ 20 code of a ministry or province.
-_TOP_LEVEL_PREFIX: Final = "000.00.00."
+TOP_LEVEL_PREFIX: Final = "000.00.00."
 #: Digits of a statistics code.
 _DIGITS_BY_LEVEL: Final = {
     OfficeLevel.PROVINCIAL: 2,
@@ -98,10 +98,10 @@ def get_equivalent_code(code: str) -> str:
 
     Returns an empty string if the code has no equivalent form.
     """
-    short = code.removeprefix(_TOP_LEVEL_PREFIX)
+    short = code.removeprefix(TOP_LEVEL_PREFIX)
     if "." in short or guess_code_scheme(short) != CodeScheme.QD20:
         return ""
-    return short if short != code else f"{_TOP_LEVEL_PREFIX}{code}"
+    return short if short != code else f"{TOP_LEVEL_PREFIX}{code}"
 
 
 @lru_cache(maxsize=1024)

@@ -218,18 +218,9 @@ def write_sheet(
         {**cell, "bold": True, "text_wrap": True, "valign": "top", "align": "right"}
     )
     problem = book.add_format({**cell, "num_format": "#,##0", **PROBLEM_CELL})
-    usual, marked = (
-        {
-            kind: book.add_format(
-                {**cell, "num_format": code + suffix} | ({} if kind is int else {"align": "center"})
-            )
-            for kind, code in NUMBER_FORMATS.items()
-        }
-        for suffix in ("", MARK_FORMAT)
-    )
-    usual[str] = book.add_format(cell) if wraps else None
-    usual[int] = usual[int] if has_total or wraps else None
-    marked[str] = book.add_format({**cell, "num_format": f"@{MARK_FORMAT}"})
+    usual, marked = _add_value_formats(book, cell, ""), _add_value_formats(book, cell, MARK_FORMAT)
+    if not wraps:
+        usual |= {str: None, int: usual[int] if has_total else None}
     sheet = book.add_worksheet(name)
     for place, text in enumerate(above):
         title = book.add_format({"bold": True, "font_size": 14}) if place == 0 else None
@@ -251,23 +242,13 @@ def write_sheet(
         if wraps:  # LibreOffice does not fit the height of these rows
             sheet.set_row(last, compute_row_height(row, widths))
         problems = find_problem_cells(row, problem_columns)
-        for place, given in enumerate(row):
-            value, styles = (given.value, marked) if type(given) is MarkedCell else (given, usual)
-            if value is None or value == "":
-                if wraps:
-                    sheet.write_blank(last, place, None, usual[str])
-            elif isinstance(value, str):
-                sheet.write_string(last, place, str(value), styles[str])
-            elif isinstance(value, int | float) and not isinstance(value, bool):
-                sheet.write_number(
-                    last, place, value, problem if place in problems else styles[int]
-                )
-            elif isinstance(value, datetime):
-                sheet.write_datetime(last, place, value, styles[datetime])
-            elif isinstance(value, timedelta):
-                sheet.write_number(last, place, value / timedelta(days=1), styles[timedelta])
+        for place, value in enumerate(row):
+            if place in problems:
+                sheet.write_number(last, place, value, problem)
+            elif type(value) is MarkedCell:
+                _write_cell(sheet, last, place, value.value, marked)
             else:
-                sheet.write_string(last, place, str(value), styles[str])
+                _write_cell(sheet, last, place, value, usual)
     sheet.freeze_panes(top + 1, fixed)
     sheet.autofilter(top, 0, max(top, last - has_total), len(headings) - 1)
     sheet.repeat_rows(top)
@@ -282,6 +263,30 @@ def write_sheet(
         sheet.print_area(0, 0, last, printed - 1)
         sheet.fit_to_pages(1, 0)
     return sheet
+
+
+def _add_value_formats(book: Workbook, cell: Mapping[str, object], suffix: str) -> dict[type, Any]:
+    """Return a format for each type of value, which shows ``suffix`` after the value."""
+    formats = {str: {"num_format": f"@{suffix}"} if suffix else {}} | {
+        kind: {"num_format": code + suffix} | ({} if kind is int else {"align": "center"})
+        for kind, code in NUMBER_FORMATS.items()
+    }
+    return {kind: book.add_format({**cell, **own}) for kind, own in formats.items()}
+
+
+def _write_cell(
+    sheet: Any, row: int, column: int, value: object, formats: Mapping[type, Any]
+) -> None:
+    if value is None or value == "":
+        sheet.write_blank(row, column, None, formats[str])  # without a format, it writes nothing
+    elif isinstance(value, datetime):
+        sheet.write_datetime(row, column, value, formats[datetime])
+    elif isinstance(value, timedelta):
+        sheet.write_number(row, column, value / timedelta(days=1), formats[timedelta])
+    elif isinstance(value, int | float) and not isinstance(value, bool):
+        sheet.write_number(row, column, value, formats[int])
+    else:
+        sheet.write_string(row, column, str(value), formats[str])
 
 
 def compute_row_height(row: Sequence[object], widths: Sequence[int]) -> int:

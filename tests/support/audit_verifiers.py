@@ -44,9 +44,9 @@ def ask_page(history, page):
             """() => [
               {...document.getElementById("verdict").dataset},
               [...document.querySelectorAll("[data-answer]")].map((each) => each.dataset.answer),
-              [...document.querySelectorAll("[data-answer]:not([data-answer=yes]) > span, #unproven li")]
+              [...document.querySelectorAll("#unproven li, [data-answer^=no] > span")]
                 .map((each) => each.textContent),
-            ]"""  # noqa: E501
+            ]"""
         )
         codes = {"unverified": "audit.other-key", "noFingerprint": "audit.no-fingerprint"}
         verdict = banner["code"] or codes.get(banner["title"], banner["title"])

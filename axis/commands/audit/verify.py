@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import click
 
 from axis.commands.support.language import get_current_language, translate
 from axis.commands.support.ledger_files import (
     load_key_or_fingerprint,
-    load_verifier_key,
     load_verifier_keys,
     print_gap,
     show_progress_bar,
@@ -26,6 +25,7 @@ from axis.formats.spelling import capitalize_first
 
 if TYPE_CHECKING:
     from axis.bilingual import BilingualText
+    from axis.ledger.note import VerifierKey
     from axis.services.audit.archive.answers import Answer, AuditVerdict
     from axis.services.audit.export_files import ExportFiles
 
@@ -106,7 +106,7 @@ def verify(
                 )
             )
         for files in exports:
-            _verify_folder(files, key, as_json=as_json)
+            _verify_folder(files, cast("VerifierKey", trusted), as_json=as_json)
         try:
             with show_progress_bar(translate("verify"), is_hidden=not series) as progress:
                 verdicts = judge_series(
@@ -122,11 +122,11 @@ def verify(
     context.exit(3 if any(verdict.doubts for verdict in verdicts) else 0)
 
 
-def _verify_folder(files: ExportFiles, key: str, *, as_json: bool) -> None:
+def _verify_folder(files: ExportFiles, key: VerifierKey, *, as_json: bool) -> None:
     from axis.services.audit.manifest import describe_export, verify_folder
     from axis.services.audit.texts import say
 
-    manifest = verify_folder(files, load_verifier_key(key))
+    manifest = verify_folder(files, key)
     for gap in manifest.gaps:
         print_gap(gap)
     selection, limits = describe_export(manifest)

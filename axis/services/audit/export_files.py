@@ -111,7 +111,7 @@ def open_export(path: Path, content: bytes | None = None) -> Iterator[ExportFile
             return
         try:
             archive = stack.enter_context(zipfile.ZipFile(io.BytesIO(content) if content else path))
-            require_one_reading(archive)
+            refuse_ambiguous_zip(archive)
         except (zipfile.BadZipFile, RuntimeError, ValueError) as error:
             raise AxisError("audit.not-an-export", path=str(path)) from error
         sizes = _list_zip_files(archive, path, len(content) if content else path.stat().st_size)
@@ -123,7 +123,7 @@ def open_export(path: Path, content: bytes | None = None) -> Iterator[ExportFile
         )
 
 
-def require_one_reading(archive: zipfile.ZipFile) -> None:
+def refuse_ambiguous_zip(archive: zipfile.ZipFile) -> None:
     """Raise ``zipfile.BadZipFile`` if another program could extract other files than we read."""
     if has_hidden_content(archive, file := cast("IO[bytes]", archive.fp)):
         raise zipfile.BadZipFile("the archive has content that its directory does not list")

@@ -11,6 +11,7 @@ from typing import IO, Annotated, Any, Final, NamedTuple
 import msgspec
 
 from axis.bilingual import BilingualText
+from axis.directory.codes import TOP_LEVEL_PREFIX
 from axis.formats.writing import BYTE_ORDER_MARK, unescape_csv_cell
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint
 from axis.ledger.entry import format_entry_time, parse_leaf
@@ -89,7 +90,6 @@ FAILED_QUESTIONS: Final = {
     "complete": "audit.rows-missing audit.series-broken",
     "independent": "audit.history-differs",
 }
-_TOP_LEVEL_PREFIX: Final = "000.00.00."  #: it is optional in the code of a ministry or province
 
 #: Times are compared as texts, so another spelling could select other rows than it seems to.
 EntryTime = Annotated[str, msgspec.Meta(pattern=r"(?a)\A\d{4}(-\d\d){2}T[\d:]{8}\.\d{3}Z\Z")]
@@ -106,13 +106,13 @@ class Acceptance(NamedTuple):
 
 
 class ProofLimits(NamedTuple):
-    """Tells which cells of a row are unproven although their column is compared with the ledger."""
+    """The cells that are unproven, although their columns are compared with the ledger."""
 
     cited_receipts: Container[str]  #: the deliveries whose handover is not among the steps
     sealed_days: Container[str]  #: the days whose access records match a seal
 
     def list_columns(self, table: str, row: Mapping[str, str]) -> list[str]:
-        """Return the columns of these cells."""
+        """Return the columns in which a row has such cells."""
         if table == "access":
             return [] if row["local_time"][:10] in self.sealed_days else TABLES[table]
         if table == "changes":
@@ -130,7 +130,7 @@ def list_underived_columns(step: Mapping[str, str]) -> list[str]:
     # In a redirection, ``served`` is the next office. A status names the office as its sender.
     served = "" if step.get("event") == "ConsignmentRedirected" else step["served"]
     office = served or step["recipient"] or (step["delivery_id"] and step["sender"])
-    codes = {code.upper().removeprefix(_TOP_LEVEL_PREFIX) for code in (office, step["office_code"])}
+    codes = {code.upper().removeprefix(TOP_LEVEL_PREFIX) for code in (office, step["office_code"])}
     return ["sign"] * (not has_number) + ["office_code"] * (len(codes) > 1)
 
 
@@ -204,6 +204,11 @@ class AuditManifest(msgspec.Struct, frozen=True, kw_only=True):
     def end(self) -> str:
         """The time at which the rows end."""
         return min(self.until, self.created_at)
+
+    @property
+    def is_bounded(self) -> bool:
+        """Whether the period has an end of its own, instead of ending at the export."""
+        return self.until < "9998"
 
     def has_whole_day(self, day: str) -> bool:
         """Return whether the file should have all access records of a day."""

@@ -237,7 +237,10 @@ class RowWriter:
                 records = list(list_access_log_for_digest(connection, at, stop))
             yield records
             at = stop
-        # Without its proof, a purge would make the missing records look like a forgery.
+        self._refuse_unsigned_purge(first, last)
+
+    def _refuse_unsigned_purge(self, first: str, last: str) -> None:
+        """Fail if a purge without proof has removed records of these days, as a forger would."""
         with transaction(self.engine) as connection:
             entries = list_package_entries(connection, [ACCESS_LOG_ID])
         kept = first

@@ -3,61 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass, field
 from typing import Final
 
-import msgspec
 from cryptography import x509
 
 from axis.bilingual import BilingualText, translated, untranslated
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
-from axis.ledger.events import LedgerEvent
 from axis.ledger.logs import get_log_year, is_same_ledger
-from axis.ledger.merkle import MerkleFrontier, hash_leaf
+from axis.ledger.merkle import MerkleFrontier
 from axis.ledger.note import VerifierKey
-from axis.ledger.tiles import TILE_WIDTH, LedgerTile, parse_bundle
 from axis.ledger.timestamp import verify_timestamp_response
 from axis.services.audit.archive.answers import NO, NOT_CHECKED, YES, AuditVerdict, add_own_findings
-from axis.services.audit.archive.layout import ARCHIVE_KIND, AuditManifest, Leaf, Position
+from axis.services.audit.archive.copy_scan import CopyScan
+from axis.services.audit.archive.layout import ARCHIVE_KIND, AuditManifest, Position
 from axis.services.audit.archive.references import Reference, parse_references, read_link
 from axis.services.audit.archive.verify import TreeMark, VerifiedArchive, verify_archive
 from axis.services.audit.export_files import ExportFiles
 from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.manifest import MANIFEST_FILE
 from axis.services.audit.texts import format_local_time, say
-from axis.services.ledger.tilesource import TileSource
-from axis.structs import prepare_struct_type
 from axis.trust.extensions import strip_malformed_extensions
 
 _EMPTY_LOG: Final = TreeMark(0, MerkleFrontier().root, 0)
-
-
-class _PublicFields(msgspec.Struct, gc=False):
-    time: str
-    event: str
-    facts: dict[str, str | int] = {}
-
-
-_decode_leaf = msgspec.json.Decoder(prepare_struct_type(_PublicFields)).decode
-
-
-@dataclass(slots=True)
-class _CopyFindings:
-    """What the copy of a log has outside the entries of an audit file."""
-
-    seals: list[Leaf] = field(default_factory=list)  #: the facts of the daily seals
-    purged_before: str = ""  #: the first day that the purges before the export have left
-    missing: Position | None = None  #: the first of the late entries
-    late: int = 0  #: the entries of the period that are dated before the export
-    later: int = 0  #: those that are dated after it
-    continued: int = 0  #: those that later files of the series have
-    has_end: bool = False  #: it goes on after the period
-    has_record: bool = False  #: it has the record of the export
-
-    def count_entries(self) -> int:
-        """Return how many entries of the period the file lacks."""
-        return self.late + self.later + self.continued
 
 
 def is_audit_file(files: ExportFiles) -> bool:
@@ -160,9 +128,8 @@ class _Comparison:
         self._confirmed: dict[int, TreeMark] = {}
         self._scanned: set[int] = set()
         self.sources: list[BilingualText] = []  #: the names of the references that agree
-        self._copies: list[tuple[int, _CopyFindings]] = []  #: each with its log
+        self._copies: list[tuple[int, CopyScan]] = []  #: each with its log
         self._head = self._manifest.build_series_position().head
-        self._is_bounded = self._manifest.until < "9998"  # otherwise it ends at the export
         self.verdict = AuditVerdict(
             name=name, manifest=archive.manifest, fingerprint=archive.key.fingerprint
         )
@@ -204,11 +171,11 @@ class _Comparison:
             g.covers(log) and (log, size) > (g.common_log, g.common_size) for g in gaps
         )
         signed = archive.checkpoints[log].size if log in archive.checkpoints else 0
-        found = _CopyFindings()
+        found = CopyScan(archive, self._head, self._covered)
         root = reference.checkpoint.root if mark.size == size else None
         if reference.copy is not None:
             try:
-                root = self._scan(reference, reference.copy, mark.size, found)
+                root = found.read(reference, reference.copy, mark.size, self._progress)
             except (ValueError, LookupError, TypeError) as error:
                 raise AxisError("audit.not-a-reference", source=reference.name) from error
         is_earlier = "" < reference.created_at < self._manifest.created_at
@@ -228,54 +195,6 @@ class _Comparison:
         if reference.copy is not None:
             self._copies.append((log, found))
             self._scanned |= {log} if size >= signed else set()
-
-    def _scan(
-        self, reference: Reference, copy: TileSource, marked: int, found: _CopyFindings
-    ) -> bytes:
-        """Return a copy's root at a size, and note what it has outside the file's entries."""
-        archive, manifest, (log, size) = self._archive, self._manifest, reference.position
-        tree = MerkleFrontier()
-        root = tree.root
-        while tree.size < size:
-            self._progress(tree.size, size)
-            tile = LedgerTile(None, tree.size // TILE_WIDTH, min(size - tree.size, TILE_WIDTH))
-            for entry in parse_bundle(copy.read(tile), tile.width):
-                position = log, tree.size
-                tree.add(hash_leaf(entry))
-                root = tree.root if tree.size == marked else root
-                is_shown = (archive.first or self._head) <= position <= archive.last
-                # The file need not cite a seal or a purge that it shows.
-                if not manifest.filters and (not is_shown or b":Readings" in entry):
-                    self._note_entry(position, _decode_leaf(entry), is_shown, found)
-        if tree.root != reference.checkpoint.root:
-            raise AxisError("audit.not-a-reference", source=reference.name)
-        return root
-
-    def _note_entry(
-        self, position: Position, leaf: _PublicFields, is_shown: bool, found: _CopyFindings
-    ) -> None:
-        manifest, is_newer = self._manifest, position >= self._head
-        end = manifest.until if self._is_bounded else manifest.created_at
-        found.has_end |= is_newer and leaf.time >= end
-        if leaf.event == LedgerEvent.READINGS_RECORDED:
-            found.seals.append(leaf.facts)
-        elif leaf.event == LedgerEvent.READINGS_PURGE and not is_newer:
-            found.purged_before = max(found.purged_before, str(leaf.facts["before"]))
-        elif (
-            leaf.event == LedgerEvent.LEDGER_EXPORT
-            and leaf.facts.get("sha256") == self._archive.digest
-        ):
-            found.has_record = True
-            return
-        if is_shown or not manifest.selects(position, leaf.time):
-            return
-        if is_newer and position < self._covered:
-            found.continued += leaf.time < end
-        elif is_newer and leaf.time >= manifest.created_at:
-            found.later += 1
-        else:
-            found.missing = found.missing or position
-            found.late += 1
 
     def conclude(self) -> AuditVerdict:
         """Return the verdict."""
@@ -306,7 +225,7 @@ class _Comparison:
         elif late:
             verdict.add("complete", NO, say("late", count=late), is_doubt=True)
         end = format_local_time(manifest.end)
-        if later and self._is_bounded:
+        if later and manifest.is_bounded:
             verdict.add("complete", NO, say("cut-short", count=later, time=end))
         elif later and not self._is_continued:
             verdict.limits.append(say("later", count=later, time=end))

@@ -16,7 +16,7 @@ from axis.services.audit.labels import describe_value
 from axis.store.administrators import AdminAction
 from axis.trust.roles import AdminRole
 
-LANGUAGES: Final[tuple[Lang, Lang]] = ("vi", "en")
+_LANGUAGES: Final[tuple[Lang, Lang]] = ("vi", "en")
 #: It encloses each code in an expected sentence. No valid Unicode text has it.
 _CODE_MARK: Final = "\ud800"
 #: A name is in quotes, and has nothing that looks like one. The page uses the same patterns.
@@ -62,7 +62,8 @@ def has_true_description(change: Mapping[str, str], name_pattern: str) -> bool:
         return sorted(arguments, key=places.__getitem__)
 
     return text == " ".join(text.split()) and any(
-        matches(list(arguments), lang) or matches(list_as_written(lang), lang) for lang in LANGUAGES
+        matches(list(arguments), lang) or matches(list_as_written(lang), lang)
+        for lang in _LANGUAGES
     )
 
 

@@ -25,7 +25,7 @@ from axis.formats.bounded import SMALL_FILE_BYTES
 from axis.formats.writing import MARK_FORMAT, NUMBER_FORMATS, MarkedCell, compute_row_height
 from axis.services.audit.archive.layout import MAX_LINE_BYTES
 from axis.services.audit.archive.workbook import Sheet, write_workbook
-from axis.services.audit.export_files import open_whole_entry, require_one_reading
+from axis.services.audit.export_files import open_whole_entry, refuse_ambiguous_zip
 
 _STYLES: Final = "xl/styles.xml"
 _ROW: Final = r'<row r="(\d+)"(?: ht="(\d+)(?:\.\d+)?" customHeight="1")?>'
@@ -65,7 +65,7 @@ def check_workbook(
         AxisError: ``audit.row-mismatch`` or ``audit.workbook-changed``.
     """
     with zipfile.ZipFile(file) as book:
-        require_one_reading(book)
+        refuse_ambiguous_zip(book)
         checker = _WorkbookChecker(book, path, report_wording)
         sheets = list_sheets("vi")
         if f'name="{sheets[0].name}"' not in checker.read("xl/workbook.xml"):
@@ -151,29 +151,35 @@ class _WorkbookChecker:
 
     def _check_sheet(self, number: int, sheet: Sheet) -> tuple[int, int]:
         """Return the number of the sheet's notes, and that of its last row."""
-        found, notes = self._iter_rows(f"xl/worksheets/sheet{number}.xml"), 0
-        while note := _compile_row(1).fullmatch(markup := next(found, "")):
-            notes += 1
-            if note.group(1, 2) != (str(notes), None) or notes > (
-                _MAX_NOTES if self._report_wording else len(sheet.notes)
-            ):
-                self.refuse()
-            if not self._report_wording:
-                self._check_row(sheet, notes, markup, [sheet.notes[notes - 1]])
-        if notes != len(sheet.notes) and not self._report_wording:
-            self.refuse()
-        last, headings = notes + 2, sheet.headings
-        unmarked = [(each, each.partition(" (")[0]) for each in headings]
-        self._check_row(
-            sheet, last, markup, self._adopt_wording(sheet, markup, unmarked) or headings
-        )
+        found = self._iter_rows(f"xl/worksheets/sheet{number}.xml")
+        notes, markup = self._check_notes(sheet, found)
+        last = notes + 2
+        unmarked = [(each, each.partition(" (")[0]) for each in sheet.headings]
+        headings = self._adopt_wording(sheet, markup, unmarked) or sheet.headings
+        self._check_row(sheet, last, markup, headings)
         for markup, row in zip_longest(found, sheet.rows, fillvalue=""):
             last += 1
-            if number == 1 and row:  # equal totals can be in any order
-                labels = [label for label, count in sheet.rows if count == row[1]]
-                row = [*(self._adopt_wording(sheet, markup, [labels]) or row[:1]), row[1]]  # noqa: PLW2901
-            self._check_row(sheet, last, markup if row else "", row)
+            cells = self._adopt_total(sheet, markup, row) if number == 1 and row else row
+            self._check_row(sheet, last, markup if row else "", cells)
         return notes, last
+
+    def _check_notes(self, sheet: Sheet, found: Iterator[str]) -> tuple[int, str]:
+        """Return the number of notes above the table, and the markup of the row after them."""
+        count, limit = 0, _MAX_NOTES if self._report_wording else len(sheet.notes)
+        while note := _compile_row(1).fullmatch(markup := next(found, "")):
+            count += 1
+            if note.group(1, 2) != (str(count), None) or count > limit:
+                self.refuse()
+            if not self._report_wording:
+                self._check_row(sheet, count, markup, [sheet.notes[count - 1]])
+        if count != limit and not self._report_wording:
+            self.refuse()
+        return count, markup
+
+    def _adopt_total(self, sheet: Sheet, markup: str, row: Sequence[object]) -> list[object]:
+        """Return a total's expected cells. Another edition can reorder equal totals."""
+        labels = [label for label, count in sheet.rows if count == row[1]]
+        return [*(self._adopt_wording(sheet, markup, [labels]) or row[:1]), row[1]]
 
     def _adopt_wording(
         self, sheet: Sheet, markup: str, known: Sequence[Collection[object]]
