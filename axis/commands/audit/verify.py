@@ -172,7 +172,8 @@ def _print_verdict(verdict: AuditVerdict, *, as_json: bool) -> None:
     sign = "✓" if verdict.headline.startswith("passed") else "!"
     _print_lines(f"{sign} {verdict.name}: ", [say(verdict.headline)])
     _print_answers(answers)
-    _print_lines("  ", [*manifest.describe(), say("key", key=verdict.fingerprint), say("limits")])
+    _print_lines("  ", [*manifest.describe(), say("key", key=verdict.fingerprint)])
+    _print_lines("  ", [say("limits")] if limits else [])
     _print_lines("  - ", limits)
     click.echo()
     for name in (each.removeprefix("total:") for each in TEXTS if each.startswith("total:")):

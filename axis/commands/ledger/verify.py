@@ -32,7 +32,12 @@ from axis.commands.support.session import CommandSession
 
 
 @click.command("verify")
-@log_year_option
+@click.option(
+    "--log",
+    type=int,
+    help="Number of the log, usually its year. Default: all logs in --source, or else the latest "
+    "log.",
+)
 @click.option(
     "--source",
     "tiles",

@@ -81,6 +81,7 @@ def open_ledger_log(
     Return the tile source, the verifier key, the signed note and the verified checkpoint.
     """
     from axis.ledger.checkpoint import verify_checkpoint
+    from axis.ledger.logs import parse_log_number
     from axis.services.ledger.log_tiles import open_log_tiles
     from axis.services.ledger.tilesource import open_copied_logs
 
@@ -101,7 +102,10 @@ def open_ledger_log(
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=year)
     vkey = vkey.for_note(note).follow(note)
-    return source, vkey, note, verify_checkpoint(note, vkey).checkpoint
+    checkpoint = verify_checkpoint(note, vkey).checkpoint
+    if tiles is not None and log not in (None, parse_log_number(checkpoint.origin)):
+        raise AxisError("ledger.log-not-in-source", source=tiles, log=log)
+    return source, vkey, note, checkpoint
 
 
 def resolve_log_year(engine: Engine, log: int | None) -> int:

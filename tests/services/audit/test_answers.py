@@ -196,6 +196,7 @@ def test_one_ledger_copy_has_all_logs_and_keeps_them(history):
         json.loads(run("verify", "--source", folder).stdout.split("\n")[0])["path"][:5] == "2030/"
     )
     assert run("verify", "--source", folder, "--log", 2031).exit_code == 0
+    assert run("verify", "--source", folder, "--log", 2029) == "ledger.log-not-in-source"
     assert history.run(*words, "--with", folder).exception.code == "audit.not-a-reference"
 
 

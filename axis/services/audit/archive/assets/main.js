@@ -140,11 +140,12 @@ class AuditPage {
     const entered = verdict.key.compare(this.inputs.enterFingerprint.value), fingerprint = verdict.key.fingerprint.match(/..../g).join(" ");
     if (entered === "otherKey") return ["unverified", "unverified", paragraphs(...explain("audit.other-key", { fingerprint }))];
     if (entered !== "sameKey") return ["unverified", entered, paragraphs(say(`${entered}Detail`))];
+    const limits = verdict.listLimits();
     return [
       verdict.headline.startsWith("passed") ? "valid" : "unverified", verdict.headline,
       renderAnswers(verdict.answers.map(([question, answer, reason]) => [question, answer, tell(reason)])),
       this.renderSelection(verdict.manifest), paragraphs(tell(["key", { key: fingerprint }])),
-      element("h3", {}, say("limits")), element("ul", { id: "unproven" }, verdict.listLimits().map((each) => element("li", {}, tell(each)))),
+      limits.length && [element("h3", {}, say("limits")), element("ul", { id: "unproven" }, limits.map((each) => element("li", {}, tell(each))))],
     ];
   }
 
