@@ -137,7 +137,8 @@ class ZipTileSource:
 
     def iter_gap_files(self) -> Iterator[tuple[str, bytes]]:
         """Yield these receipts with their file names."""
-        names = (name for name in self._files if re.fullmatch(r"gap-.*\.tlog-proof", name))
+        matches = (re.fullmatch(rf"{self.folder}(gap-.*\.tlog-proof)", key) for key in self._files)
+        names = (match[1] for match in matches if match)
         return ((name, self._unpack(name) or b"") for name in sorted(names))
 
     def open_folders(self) -> dict[int, TileSource]:

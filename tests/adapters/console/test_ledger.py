@@ -52,6 +52,7 @@ def test_an_auditor_downloads_and_verifies_the_logs_before_and_after_a_gap(
         assert unpack(copy.read_bytes()) == unpack(packed.read_bytes()) == exported
     copy.write_bytes(auditor.get("/ledger/copy").content)
     assert run("ledger", "verify", *source)[0]["other_logs"] == [int(logs[1])]
+    assert run("ledger", "verify", *source, "--log", logs[1])[0]["good"]
 
 
 def test_the_copy_tells_a_provincial_auditor_no_names_or_ids(troubles: Troubles) -> None:
