@@ -26,10 +26,12 @@ from axis.envelope.filenames import make_safe_filename
 #: What an error reports if no tool could unpack an entry. Other flaws of form are often harmless.
 CORRUPT_DATA: Final = "an archive with damaged data"
 _CHUNK_BYTES: Final = 64 * 1024
+_INFLATE_BYTES: Final = 4096  #: they unpack to at most about 4 MB
 _ENCRYPTED_FLAG: Final = 0x1
 _LATE_FLAG: Final = 0x8  #: the checksum and the sizes follow the data
 _UTF8_FLAG: Final = 0x800
 _UNICODE_PATH_FIELD: Final = 0x7075
+_ZIP64_FIELD: Final = 0x0001
 _SUPPORTED_METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED})
 #: Extensions of formats that are ZIP files themselves.
 _ZIP_BASED_EXTENSIONS: Final = (
@@ -268,15 +270,48 @@ def list_entry_names(info: zipfile.ZipInfo, file: IO[bytes]) -> set[str]:
     *_, name_bytes, extra_bytes = _LOCAL_HEADER.unpack(file.read(_LOCAL_HEADER.size))
     name = file.read(name_bytes).decode("utf-8" if info.flag_bits & _UTF8_FLAG else "cp437")
     local_names = _iter_unicode_names(file.read(extra_bytes))
-    return {info.orig_filename, name, *local_names, *_iter_unicode_names(info.extra)}
+    names = {info.orig_filename, name, *local_names, *_iter_unicode_names(info.extra)}
+    return names | {each.partition("\0")[0] for each in names}  # as C programs read them
+
+
+def has_stated_size(info: zipfile.ZipInfo, file: IO[bytes]) -> bool:
+    """Return whether an entry's local header and its data end where the directory says.
+
+    Otherwise, some tools extract more than ``zipfile`` reads.
+
+    Raises:
+        zlib.error: the data is damaged.
+    """
+    file.seek(info.header_offset)
+    _, _, flags, *_, stated, _, name_bytes, extra_bytes = _LOCAL_HEADER.unpack(
+        file.read(_LOCAL_HEADER.size)
+    )
+    extra = file.read(name_bytes + extra_bytes)[name_bytes:]
+    for sizes in _iter_extra_fields(extra, _ZIP64_FIELD) if stated == 2**32 - 1 else ():
+        stated = int.from_bytes(sizes[8:16], "little")
+    if stated != info.compress_size and not flags & _LATE_FLAG:
+        return False
+    if info.compress_type != zipfile.ZIP_DEFLATED:
+        return info.compress_type == zipfile.ZIP_STORED and info.compress_size == info.file_size
+    stream, size = zlib.decompressobj(-zlib.MAX_WBITS), 0
+    for left in range(info.compress_size, 0, -_INFLATE_BYTES):
+        size += len(stream.decompress(file.read(min(left, _INFLATE_BYTES))))
+        if stream.unused_data or size > info.file_size:
+            return False
+    return stream.eof
 
 
 def _iter_unicode_names(extra: bytes) -> Iterator[str]:
+    for content in _iter_extra_fields(extra, _UNICODE_PATH_FIELD):
+        yield content[5:].decode(errors="replace")  # after a version and a checksum
+
+
+def _iter_extra_fields(extra: bytes, wanted: int) -> Iterator[bytes]:
     at = 0
     while at + 4 <= len(extra):
         kind, length = struct.unpack_from("<HH", extra, at)
-        if kind == _UNICODE_PATH_FIELD:  # after a version and a checksum
-            yield extra[at + 9 : at + 4 + length].decode(errors="replace")
+        if kind == wanted:
+            yield extra[at + 4 : at + 4 + length]
         at += 4 + length
 
 

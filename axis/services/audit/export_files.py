@@ -8,15 +8,14 @@ import re
 import zipfile
 import zlib
 from collections.abc import Callable, Collection, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
-from copy import copy
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, Final, TypeVar, cast
 
 import msgspec
 
-from axis.envelope.unzip import has_hidden_content, list_entry_names
+from axis.envelope.unzip import has_hidden_content, has_stated_size, list_entry_names
 from axis.errors import AxisError
 from axis.formats.bounded import SMALL_FILE_BYTES
 from axis.structs import prepare_struct_type
@@ -39,7 +38,6 @@ class ExportFiles:
     sizes: Mapping[str, int]  #: in bytes, by path
     opener: Callable[[str], IO[bytes]]
     prefix: str = ""
-    whole_opener: Callable[[str], IO[bytes]] | None = None  #: for hashing; its files cannot seek
 
     def locate(self, path: str) -> str:
         """Return the name of a file for messages."""
@@ -59,13 +57,12 @@ class ExportFiles:
         return [replace(self, sizes=found[prefix], prefix=prefix) for prefix in sorted(found)]
 
     @contextmanager
-    def open(self, path: str, *, is_whole: bool = False) -> Iterator[IO[bytes]]:
+    def open(self, path: str) -> Iterator[IO[bytes]]:
         """Yield a file for reading."""
         try:
             if path not in self.sizes:
                 raise FileNotFoundError(path)
-            opener = (is_whole and self.whole_opener) or self.opener
-            with opener(self.prefix + path) as file:
+            with self.opener(self.prefix + path) as file:
                 yield file
         except PermissionError:
             raise
@@ -89,7 +86,7 @@ class ExportFiles:
     def verify(self, digests: Mapping[str, str], unlisted: Collection[str]) -> None:
         """Check that there are exactly the files with these SHA-256 hashes, and ``unlisted``."""
         for path, digest in digests.items():
-            with self.open(path, is_whole=True) as file:
+            with self.open(path) as file:
                 if hashlib.file_digest(file, "sha256").hexdigest() != digest:  # type: ignore[arg-type]
                     raise AxisError("audit.export-damaged", path=self.locate(path))
         for path in sorted(self.sizes.keys() - {*digests, *unlisted}):
@@ -101,7 +98,7 @@ def open_export(path: Path, content: bytes | None = None) -> Iterator[ExportFile
     """Yield the files in a folder or a ZIP file, whose ``content`` may be in memory.
 
     Raises:
-        AxisError: ``audit.not-an-export`` or ``audit.file-too-large``.
+        AxisError: ``audit.not-an-export``, ``audit.file-too-large`` or ``audit.export-damaged``.
     """
     with ExitStack() as stack:  # it also closes the files that a failed check has left open
         if content is None and path.is_dir():
@@ -115,12 +112,9 @@ def open_export(path: Path, content: bytes | None = None) -> Iterator[ExportFile
         except (zipfile.BadZipFile, RuntimeError, ValueError) as error:
             raise AxisError("audit.not-an-export", path=str(path)) from error
         sizes = _list_zip_files(archive, path, len(content) if content else path.stat().st_size)
-        yield ExportFiles(
-            str(path),
-            sizes,
-            lambda name: stack.enter_context(archive.open(name)),
-            whole_opener=lambda name: open_whole_entry(archive, name),
-        )
+        if name := find_damaged_entry(archive):
+            raise AxisError("audit.export-damaged", path=f"{path}/{name}")
+        yield ExportFiles(str(path), sizes, lambda name: stack.enter_context(archive.open(name)))
 
 
 def refuse_ambiguous_zip(archive: zipfile.ZipFile) -> None:
@@ -134,11 +128,14 @@ def refuse_ambiguous_zip(archive: zipfile.ZipFile) -> None:
             raise zipfile.BadZipFile("a file has two names")
 
 
-def open_whole_entry(archive: zipfile.ZipFile, name: str) -> IO[bytes]:
-    """Open an entry so that data beyond its stated size, which other programs read, is noticed."""
-    info = copy(archive.getinfo(name))
-    info.file_size += 1
-    return archive.open(info)
+def find_damaged_entry(archive: zipfile.ZipFile) -> str | None:
+    """Return the name of an entry whose data is not exactly what the directory states."""
+    for info in archive.infolist():
+        with suppress(zlib.error):
+            if has_stated_size(info, cast("IO[bytes]", archive.fp)):
+                continue
+        return info.filename
+    return None
 
 
 def _list_zip_files(archive: zipfile.ZipFile, path: Path, size_bytes: int) -> dict[str, int]:

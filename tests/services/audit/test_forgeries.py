@@ -14,7 +14,7 @@ import pytest
 from playwright.sync_api import expect
 
 from axis import VIETNAM_TIMEZONE
-from axis.services.audit.export_files import open_whole_entry
+from axis.services.audit.export_files import find_damaged_entry
 from axis.services.recovery.systems import present_checkpoint
 from tests.support.audit_files import PERIOD, Forgery, pack
 from tests.support.audit_verifiers import NIGHTLY_PAGE, ask_command, page_at_night
@@ -239,16 +239,10 @@ def test_a_zip_file_that_other_programs_read_differently_is_refused(history):
     forgery.files["audit.xlsx"] *= 2
     forgery.rewrites_workbook = False
     assert judge(forgery.save("twice.zip")).verdict == "audit.export-damaged"
-    content = bytearray(pack(io.BytesIO(), {"a": b"forged", "b": b""}).getvalue())
-    struct.pack_into("<L", content, content.index(b"PK\1\2") + 24, 3)  # it states three bytes
-    with zipfile.ZipFile(io.BytesIO(content)) as opened:
-        opened.getinfo("a").CRC = zlib.crc32(b"for")
-        assert opened.read("a") == b"for"
-        with pytest.raises(zipfile.BadZipFile):
-            open_whole_entry(opened, "a").read()
-    for is_listed in (True, False):  # a second Unicode Path field, in both headers or only one
+    # A second Unicode Path field is in both headers or only one, or ends at a null character.
+    for is_listed, second in ((1, b"audit.xlsx"), (0, b"audit.xlsx"), (1, b"audit.xlsx\0/._a")):
         hidden = zipfile.ZipInfo("._a")
-        for name in (b"._a", b"audit.xlsx"):
+        for name in (b"._a", second):
             hidden.extra += (
                 struct.pack("<HHBL", 0x7075, 5 + len(name), 1, zlib.crc32(b"._a")) + name
             )
@@ -256,6 +250,26 @@ def test_a_zip_file_that_other_programs_read_differently_is_refused(history):
             opened.writestr(hidden, b"forged")
             hidden.extra *= is_listed
         assert judge(joined).verdict == "audit.not-an-export"
+
+
+@pytest.mark.parametrize("method", [zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED])
+@pytest.mark.parametrize("is_zip64", [False, True])
+def test_a_zip_entry_must_end_where_all_its_stated_sizes_say(method, is_zip64):
+    with (
+        zipfile.ZipFile(file := io.BytesIO(), "w", method) as packed,
+        packed.open("a", "w", force_zip64=is_zip64) as entry,
+    ):
+        entry.write(b"forged" * 9)
+    honest = file.getvalue()
+    assert find_damaged_entry(zipfile.ZipFile(file)) is None
+    is_in_field = honest[18:22] == b"\xff" * 4
+    local, central = 43 if is_in_field else 18, honest.index(b"PK\1\2") + 20
+    changes = [((local,), 1), ((central,), -1), ((central + 4,), -1)]
+    for places, step in (*changes, ((local, central), -1), ((local, central), 1)):
+        content = bytearray(honest)
+        for place in places:
+            content[place] += step
+        assert find_damaged_entry(zipfile.ZipFile(io.BytesIO(content))) == "a"
 
 
 @page_at_night

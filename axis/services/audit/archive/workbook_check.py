@@ -25,7 +25,7 @@ from axis.formats.bounded import SMALL_FILE_BYTES
 from axis.formats.writing import MARK_FORMAT, NUMBER_FORMATS, MarkedCell, compute_row_height
 from axis.services.audit.archive.layout import MAX_LINE_BYTES
 from axis.services.audit.archive.workbook import Sheet, write_workbook
-from axis.services.audit.export_files import open_whole_entry, refuse_ambiguous_zip
+from axis.services.audit.export_files import find_damaged_entry, refuse_ambiguous_zip
 
 _STYLES: Final = "xl/styles.xml"
 _ROW: Final = r'<row r="(\d+)"(?: ht="(\d+)(?:\.\d+)?" customHeight="1")?>'
@@ -67,6 +67,8 @@ def check_workbook(
     with zipfile.ZipFile(file) as book:
         refuse_ambiguous_zip(book)
         checker = _WorkbookChecker(book, path, report_wording)
+        if find_damaged_entry(book):
+            checker.refuse()
         sheets = list_sheets("vi")
         if f'name="{sheets[0].name}"' not in checker.read("xl/workbook.xml"):
             sheets = list_sheets("en")
@@ -85,11 +87,7 @@ class _WorkbookChecker:
         raise AxisError("audit.workbook-changed", path=self._path)
 
     def open(self, name: str) -> IO[bytes]:
-        info = self._book.NameToInfo.get(name)
-        # zipfile does not limit the output of one decompression step for other methods.
-        if not info or info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
-            self.refuse()
-        return open_whole_entry(self._book, name)
+        return self._book.open(name) if name in self._book.NameToInfo else self.refuse()
 
     def read(self, name: str) -> str:
         with self.open(name) as part:
