@@ -21,6 +21,7 @@ from adapters.agent import enrollment
 from adapters.agent.run import OfficeAgent, lock_agent_folder
 from adapters.client.errors import ProblemError
 from axis.errors import AxisError
+from axis.services.ledger.checkpoints import list_latest_checkpoints
 from axis.services.systems.enrollment.request import build_proof_payload, verify_enrollment_request
 from axis.services.systems.enrollment.steps import offer_enrollment
 from axis.store.engine import transaction
@@ -105,6 +106,7 @@ def test_an_office_behind_a_proxy_enrols_and_sends_every_request_through_it(
         call(config, "enrollment", "approve", listed(config)[0]["id"], *approval)
         assert call(None, *words).exit_code == 0
         assert proxy.requests == [f"POST {world.url}/enroll"] * 2
+        wait_until(lambda: list_latest_checkpoints(world.axis.engine))  # the ledger began empty
         doctor = ("agent", "doctor", "--folder", str(home), "--json")
         assert [r["check"] for r in rows(call(None, *doctor)) if r["outcome"] != "ok"] == ["backup"]
         proxy.status = 407
