@@ -26,7 +26,7 @@ from axis.envelope.filenames import make_safe_filename
 #: What an error reports if no tool could unpack an entry. Other flaws of form are often harmless.
 CORRUPT_DATA: Final = "an archive with damaged data"
 _CHUNK_BYTES: Final = 64 * 1024
-_INFLATE_BYTES: Final = 4096  #: they unpack to at most about 4 MB
+_INFLATE_BYTES: Final = 4096  #: one step of decompression, which yields at most about 4 MB
 _ENCRYPTED_FLAG: Final = 0x1
 _LATE_FLAG: Final = 0x8  #: the checksum and the sizes follow the data
 _UTF8_FLAG: Final = 0x800

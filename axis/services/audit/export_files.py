@@ -147,6 +147,7 @@ def _list_zip_files(archive: zipfile.ZipFile, path: Path, size_bytes: int) -> di
             raise AxisError("audit.file-unlisted", path=f"{path}/{info.filename}")
         if not info.is_dir() and not LITTER.search(info.filename):
             sizes[info.filename] = info.file_size
-    if sum(sizes.values()) > MAX_EXPANSION * size_bytes + SMALL_FILE_BYTES:
+    unpacked = sum(info.file_size for info in archive.infolist())  # ignored files are checked too
+    if unpacked > MAX_EXPANSION * size_bytes + SMALL_FILE_BYTES:
         raise AxisError("audit.file-too-large", path=str(path))
     return sizes
