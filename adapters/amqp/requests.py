@@ -115,8 +115,9 @@ class AmqpRequestHandler:
         # 2. Read the bytes. The whole body is verified once for all of its chunks and recipients.
         piece = await self._read_chunk(digest, size, fetch.offset)
         # 3. Record the fetch. If the response is lost after this, the system fetches again.
-        if found.delivery.state not in (DeliveryState.FETCHED, DeliveryState.CONFIRMED):
-            await self._apply_step(fetch.delivery_id, DeliveryEvent.FETCH)
+        state, is_download = found.delivery.state, fetch.part is None and not fetch.offset
+        if is_download or state not in (DeliveryState.FETCHED, DeliveryState.CONFIRMED):
+            await self._apply_step(fetch.delivery_id, DeliveryEvent.FETCH, is_download=is_download)
         headers: dict[str, object] = {
             "delivery_id": str(fetch.delivery_id),
             "package_id": str(found.delivery.package_id),
@@ -137,10 +138,19 @@ class AmqpRequestHandler:
         raise BodyCorruptError(digest=digest.hex(), got="–")
 
     async def _apply_step(
-        self, delivery_id: UUID, step: DeliveryEvent, *, why: str | None = None
+        self,
+        delivery_id: UUID,
+        step: DeliveryEvent,
+        *,
+        why: str | None = None,
+        is_download: bool = False,
     ) -> Delivery:
         request = DeliveryStepRequest(
-            delivery_id=delivery_id, system_id=self._system_id, step=step, why=why
+            delivery_id=delivery_id,
+            system_id=self._system_id,
+            step=step,
+            why=why,
+            is_download=is_download,
         )
         delivery = await self._executors.step_requests.submit(request, request.system_id)
         self._context.calls.record_step(self._system_id, step, self._context.clock())

@@ -470,6 +470,7 @@ class GatewayServices:
         step: DeliveryEvent,
         *,
         why: str | None = None,
+        is_download: bool = False,
     ) -> Delivery:
         """Idempotently record that a system fetched, confirmed or refused a delivery.
 
@@ -477,7 +478,11 @@ class GatewayServices:
             DeliveryUnknownError, DeliveryEndedError, TransitionRefusedError: it is not allowed.
         """
         request = DeliveryStepRequest(
-            delivery_id=delivery_id, system_id=system_id, step=step, why=why
+            delivery_id=delivery_id,
+            system_id=system_id,
+            step=step,
+            why=why,
+            is_download=is_download,
         )
         delivery = await self._step_requests.submit(request)
         self.calls.record_step(system_id, step, self.now())

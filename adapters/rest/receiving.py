@@ -81,7 +81,9 @@ async def download_delivery_body(call: RestRequest) -> ApiResponse:
         raise
     # 3. Record the fetch. If the response is lost after this, the system fetches again.
     if call.scope["method"] != "HEAD" and response.status in (200, 206):
-        await call.installation.apply_delivery_step(system_id, delivery_id, DeliveryEvent.FETCH)
+        await call.installation.apply_delivery_step(
+            system_id, delivery_id, DeliveryEvent.FETCH, is_download=response.status == 200
+        )
     return response
 
 

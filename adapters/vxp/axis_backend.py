@@ -286,7 +286,9 @@ class AxisVxpBackend:
                 call, held.digest, held.size_bytes, media_type=EDXML_MEDIA_TYPE, headers=headers
             )
         # 3. Record the fetch. If the response is lost after this, the client fetches again.
-        await self._installation.apply_delivery_step(system_id, delivery_id, DeliveryEvent.FETCH)
+        await self._installation.apply_delivery_step(
+            system_id, delivery_id, DeliveryEvent.FETCH, is_download=True
+        )
         return size_bytes, answer
 
     async def record_result(

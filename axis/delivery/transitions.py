@@ -44,6 +44,8 @@ _RETURNED_STATES: Final = frozenset(
 
 #: Time added between deliveries or packages that are recorded together.
 TIMESTAMP_STEP: Final = timedelta(microseconds=1)
+#: Further downloads are not counted, so that a system in a loop causes no writes.
+MAX_DOWNLOADS: Final = 10
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -153,6 +155,14 @@ def apply_event(
         changes["ended_at"] = now
     updated = replace(delivery, **changes)
     return DeliveryTransition(event=event, delivery=updated, entry=entry)
+
+
+def count_download(transition: DeliveryTransition) -> DeliveryTransition:
+    """Add to a fetch that the system has downloaded the whole package, unless it has confirmed."""
+    delivery = transition.delivery
+    if delivery.state is not DeliveryState.FETCHED or delivery.downloads >= MAX_DOWNLOADS:
+        return transition
+    return replace(transition, delivery=replace(delivery, downloads=delivery.downloads + 1))
 
 
 def _needs_no_entry(delivery: Delivery, event: DeliveryEvent, new_state: DeliveryState) -> bool:

@@ -72,6 +72,7 @@ class Delivery:
     #: the delivery that takes the same bytes to the same office, so that this one is not needed
     carried_by: UUID | None = None
     doubt: str | None = None  #: what a VXP link could not rule out; a key of ``DELIVERY_DOUBTS``
+    downloads: int = 0  #: of the whole package before its confirmation; only the first has an entry
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

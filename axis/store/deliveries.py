@@ -105,6 +105,7 @@ _MUTABLE_COLUMNS: Final = {
     "last_entry": "uuid",
     "carried_by": "uuid",
     "doubt": "text",
+    "downloads": "int2",
 }
 _BULK_UPDATE_SQL: Final = build_update_by_ids(DELIVERY, _MUTABLE_COLUMNS)
 

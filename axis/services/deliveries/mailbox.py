@@ -127,7 +127,7 @@ def fetch_delivery(
     body = bodies.read(found.digest)
     # 2. Record the fetch. If the response is lost after this, the system fetches again.
     request = DeliveryStepRequest(
-        delivery_id=delivery_id, system_id=system_id, step=DeliveryEvent.FETCH
+        delivery_id=delivery_id, system_id=system_id, step=DeliveryEvent.FETCH, is_download=True
     )
     return _apply_step_request(engine, sealer, request, now), body
 

@@ -19,7 +19,7 @@ from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryEvent, DeliveryState, get_next_state
-from axis.delivery.transitions import DeliveryTransition, apply_event
+from axis.delivery.transitions import DeliveryTransition, apply_event, count_download
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
@@ -62,6 +62,7 @@ class DeliveryStepRequest:
     system_id: str
     step: DeliveryEvent
     why: str | None = None  #: the reason for a refusal
+    is_download: bool = False  #: it fetches the whole package, and not a part of it
 
 
 def find_delivery_bodies(
@@ -180,7 +181,8 @@ def apply_step_requests(
             results.append(delivery)
         save_changes(connection, changes)
     for delivery in changes.updated.values():
-        _record_step_metrics(delivery, now)
+        if delivery.last_entry != stored[delivery.id].delivery.last_entry:
+            _record_step_metrics(delivery, now)
     return results
 
 
@@ -202,7 +204,7 @@ def _compute_transition(
         raise AxisError("delivery.purged", delivery_id=str(delivery.id))
     if is_refusal and delivery.id in kept:
         raise AxisError("delivery.copy", system_id=request.system_id, address=delivery.address)
-    return apply_event(
+    transition = apply_event(
         delivery,
         request.step,
         sealer=sealer,
@@ -212,6 +214,7 @@ def _compute_transition(
         reason="refused-by-system" if is_refusal else None,
         why=request.why,
     )
+    return count_download(transition) if request.is_download else transition
 
 
 #: The metric label of each step, by the state after that step.

@@ -123,6 +123,7 @@ DELIVERY = sa.Table(
     sa.Column("last_entry", sa.Uuid, nullable=False),  # the ledger entry that the next one follows
     sa.Column("carried_by", sa.Uuid),  # the delivery that takes the same bytes to the same office
     sa.Column("doubt", sa.String(32)),  # what a VXP link could not rule out
+    sa.Column("downloads", sa.SmallInteger, nullable=False, server_default="0"),
     sa.UniqueConstraint("package_id", "address"),
     sa.Index("ix_delivery_office", "package_id", "office_id"),
     sa.Index("ix_delivery_recipient", "office_id"),
