@@ -12,8 +12,10 @@ from uuid import UUID
 from axis.delivery.document import is_change, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.references import DocumentMatch, build_ambiguity_error, narrow_matches
+from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import (
     NOT_HANDED_OVER_STATES,
+    REFUSED_STATUS,
     STOPPING_CHANGE_KINDS,
     UNANSWERED_OUTCOMES,
     ChangeKind,
@@ -68,9 +70,12 @@ def match_answer(
     known = [request for request in known if str(request.package_id) == name] or _select_meant(
         documents, known, [p for m in candidates or matches for p in m.named], status
     )
-    return evaluate_change_answer(
+    effect, request = evaluate_change_answer(
         known, comes=status.status_code.value, document_id=name, reporter=status.sender.organ_id
     )
+    if request.outcome is ChangeOutcome.MOOT and _is_about_returned(documents, request):
+        effect = StatusEffect.ADVANCE  # the office owes no answer, but one that it gives counts
+    return effect, request
 
 
 def _select_meant(
@@ -104,7 +109,14 @@ def _select_meant(
         if own and not is_taken_back and (any(map(_is_pending, own)) or not recalls):
             return own
         requests = [r for r in requests if r in own or r in recalls] if own else requests
-    return [r for r in requests if _has_fetched_change(documents, r)] or list(requests)
+    fetched = [r for r in requests if _has_fetched_change(documents, r)] or list(requests)
+    # Systems that send updates under the document's own name do not answer them.
+    if any(r.kind in STOPPING_CHANGE_KINDS and _is_pending(r) for r in fetched):
+        namesakes = {package.id for package in named}
+        return [
+            r for r in fetched if r.kind is not ChangeKind.UPDATE or r.package_id not in namesakes
+        ]
+    return fetched
 
 
 def _has_fetched_change(documents: DocumentSet, request: ChangeRequestRecord) -> bool:
@@ -165,6 +177,25 @@ def _close_needless_requests(documents: DocumentSet, agreed: Sequence[ChangeRequ
             or (target is not None and documents.is_request_needless(other.kind, target))
         ):
             documents.put_request(replace(other, outcome=ChangeOutcome.MOOT))
+
+
+def close_requests_about_returned(documents: DocumentSet) -> None:
+    """Close the requests about the packages that their offices have returned with status 02."""
+    for request in list(filter(_is_pending, documents.iter_requests())):
+        if _is_about_returned(documents, request):
+            documents.put_request(replace(request, outcome=ChangeOutcome.MOOT))
+
+
+def _is_about_returned(documents: DocumentSet, request: ChangeRequestRecord) -> bool:
+    if (target := documents.find_delivery(request.delivery_id)) is None:
+        return False
+    if target.state is DeliveryState.REDIRECTED:  # the request has moved to another office
+        sent = documents.list_deliveries([documents.packages[target.package_id]])
+        own = (documents.get_carrier(d) for d in sent if d.office_id == request.office_id)
+        target = next(own, target)
+    change = documents.find_delivery_to(request.package_id, target.address)
+    is_rejected = change is not None and change.status_code == REFUSED_STATUS
+    return documents.is_returned(target) or (is_rejected and documents.is_missing(target))
 
 
 def _is_pending(request: ChangeRequestRecord) -> bool:

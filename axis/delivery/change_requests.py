@@ -66,7 +66,8 @@ def request_change(
     if kind in STOPPING_CHANGE_KINDS:
         delivery = documents.restore_former_fetch(delivery)
     outcome = _get_initial_outcome(RequestedChange(kind, delivery))
-    if documents.is_request_needless(kind, delivery):
+    is_returned = outcome is ChangeOutcome.PENDING and documents.is_returned(delivery)
+    if is_returned or documents.is_request_needless(kind, delivery):
         outcome = ChangeOutcome.MOOT
     is_stopped, reason = outcome is ChangeOutcome.STOPPED, "recalled"
     if _is_outcome_unknown(documents, RequestedChange(kind, delivery)):

@@ -19,7 +19,7 @@ from axis.delivery.change_requests import (
     route_requests,
 )
 from axis.delivery.change_targets import ChangeTargets, find_change_targets
-from axis.delivery.decisions import record_decision, record_decisions
+from axis.delivery.decisions import add_withdrawn_addressees, record_decision, record_decisions
 from axis.delivery.document import (
     DecisionKind,
     Document,
@@ -379,6 +379,7 @@ def apply_change(
     for route in plan.further_routes:
         ensure_delivery(documents, package, route, now)
     _remove_unknown_recipients(documents, plan, submission, package)
+    add_withdrawn_addressees(documents, package, {r.address for r in submission.admission.routes})
     if plan.unrecorded or plan.doubtful:
         ask_earlier_recipients(documents, package, plan.unrecorded, now)
         note_unknown_versions(documents, owner, plan.doubtful, now)

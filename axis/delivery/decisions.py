@@ -6,18 +6,20 @@ result does not depend on the order of validation.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from datetime import UTC, datetime
 from typing import Final
 
 from msgspec import structs
 
 from axis.delivery.document import (
+    WITHDRAWING_DECISIONS,
     DecisionKind,
     Document,
     RecipientAddress,
     SenderDecision,
     is_change,
+    is_update,
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.values import Delivery, Package
@@ -81,12 +83,38 @@ def record_decision(
     sent = [d for p in packages if (d := documents.find_delivery_to(p.id, delivery.address))]
     if delivery.redirect_of and sent[0].redirect_of is None:
         return  # the office is a recipient in its own right too
-    for other in sent:  # a file that arrived later may have been validated first
-        file = documents.packages[other.package_id]
-        is_later = file.received_at > decisions[0].at and not is_change(file)
-        if is_later and not documents.is_added_copy(other):
-            decisions.append(build_file_decision(documents, document, file))
+    for other in sent:  # a version that arrived later may have been validated first
+        version = documents.packages[other.package_id]
+        if version.received_at <= decisions[0].at or documents.is_added_copy(other):
+            continue
+        if not is_change(version):
+            decisions.append(build_file_decision(documents, document, version))
+        elif kind in WITHDRAWING_DECISIONS and _gives_document(documents, other):
+            decisions.append(SenderDecision(DecisionKind.ADD, version.id, version.received_at))
     record_decisions(documents, document, delivery.office_id, delivery.address, decisions)
+
+
+def _gives_document(documents: DocumentSet, delivery: Delivery) -> bool:
+    """Return whether a delivery is that of an update with attachments, and removes no address."""
+    update = documents.packages[delivery.package_id]
+    is_decided = update.id in documents.get_address(delivery).list_changes()
+    return is_update(update) and documents.has_content(update) and not is_decided
+
+
+def add_withdrawn_addressees(
+    documents: DocumentSet, update: Package, addresses: Collection[str]
+) -> None:
+    """Make the addressees of an update with attachments recipients again."""
+    for delivery in documents.list_deliveries([update]):
+        is_named = delivery.address in addresses and _gives_document(documents, delivery)
+        if is_named and not was_wanted(documents, delivery, update.received_at):
+            record_decision(documents, delivery, DecisionKind.ADD, update)
+
+
+def was_wanted(documents: DocumentSet, delivery: Delivery, at: datetime) -> bool:
+    """Return whether the sender wanted the address of a delivery to have the document at a time."""
+    address = documents.get_address(delivery)
+    return address.replay(d for d in list_decisions(documents, address) if d.at <= at).is_wanted
 
 
 def build_file_decision(

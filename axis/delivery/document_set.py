@@ -27,6 +27,7 @@ from axis.delivery.restores import LostPeriod
 from axis.delivery.states import ENDED_STATES, FINAL_STATES, OPEN_STATES, DeliveryState
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
+    REGISTERED_STATUSES,
     STOPPING_CHANGE_KINDS,
     ChangeKind,
     ChangeOutcome,
@@ -334,6 +335,21 @@ class DocumentSet:
         if carrier.state not in OPEN_STATES and carrier.state is not DeliveryState.CONFIRMED:
             return carrier.state in ENDED_STATES - {DeliveryState.REDIRECTED}
         return carrier.status_code == REFUSED_STATUS or self.is_given_back(carrier)
+
+    def is_returned(self, delivery: Delivery) -> bool:
+        """Return whether an office has returned a package with status 02, or its document since."""
+        if delivery.status_code in REGISTERED_STATUSES:
+            return False
+        document = self.get_owner(delivery.package_id)
+        if not (document and self.refused_at):
+            return delivery.status_code == REFUSED_STATUS
+        files = (key for key in document.package_ids if not is_change(self.packages[key]))
+        return delivery.status_code == REFUSED_STATUS or any(
+            file.status_code == REFUSED_STATUS
+            and self.refused_at.get(file.id, file.routed_at) > delivery.routed_at
+            for key in files
+            if (file := self.find_delivery_to(key, delivery.address))
+        )
 
     def is_given_back(self, delivery: Delivery) -> bool:
         """Return whether a delivery was stopped, or its office has agreed to return it.

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from enum import StrEnum
 from functools import cached_property
+from itertools import takewhile
 from operator import itemgetter
 from typing import Final
 from uuid import UUID
@@ -87,6 +88,8 @@ class RequestState:
     concerns_update: bool  #: it recalls an update, and leaves the document with the recipient
     is_overridden: bool  #: it is a recall or removal that the sender has since cancelled
     is_delivered: bool = True  #: the change has reached the office's mailbox
+    #: the delivery of the change, as long as the office has neither confirmed nor answered it
+    awaited: Delivery | None = None
     is_withdrawn: bool = (
         False  #: the sender has recalled the change, and the office has not declined
     )
@@ -128,6 +131,8 @@ class DocumentState:
     recipients: tuple[RecipientState, ...]
     #: its sender sent it without this axis and has changed it here, so recipients may be missing
     may_lack_recipients: bool = False
+    #: by package, what identifies the attachments of the versions with the first one's DocumentId
+    contents: Mapping[UUID, str | None] = field(default_factory=dict)
 
     @property
     def progress(self) -> DocumentProgress:
@@ -164,10 +169,15 @@ def derive_document_state(documents: DocumentSet, document: Document) -> Documen
         in_force=tuple(in_force),
         versions=tuple(versions),
         version=[package for package in versions if package in in_force][-1],
-        due_on=find_due_date(in_force),
+        due_on=find_due_date(reader.standing),
         withdrawals=withdrawals,
         recipients=recipients,
         may_lack_recipients=may_lack_recipients,
+        contents={
+            version.id: documents.contents.get(version.id)
+            for version in versions
+            if version.document_id == versions[0].document_id
+        },
     )
 
 
@@ -293,6 +303,25 @@ class DocumentReader:
                     awaited.add(delivery.package_id)
         dropped = (recalled | (cancelled - awaited)) - kept
         return [package for package in self.packages if package.id not in dropped]
+
+    @cached_property
+    def standing(self) -> list[Package]:
+        """The packages in force, without the texts that were withdrawn in favour of later ones."""
+        documents = self._documents
+
+        def is_withdrawn(version: Package) -> bool:
+            sent = documents.list_deliveries([version])
+            sent = [d for d in sent if d.state is not DeliveryState.REDIRECTED or d.carried_by]
+            return bool(sent) and all(
+                documents.is_withdrawn(d) or documents.is_withdrawn(documents.get_carrier(d))
+                for d in sent
+            )
+
+        earlier = [package for package in self.versions if package in self.in_force][:-1]
+        withdrawn = list(filter(is_withdrawn, earlier))
+        if not (withdrawn and any(map(self.is_wanted, self.deliveries))):
+            return self.in_force
+        return [package for package in self.in_force if package not in withdrawn]
 
     def _is_recalled_alone(self, delivery: Delivery, whole: Collection[UUID]) -> bool:
         """Return whether an update is withdrawn, but not with the whole document."""
@@ -481,7 +510,11 @@ class DocumentReader:
         versions = [d for d in deliveries if d.package_id in self._version_ids] or deliveries
         addresses = self._addresses[office_id] or {versions[0].address: True}
         is_wanted = self.is_wanted(office_id)
-        registered = [d.status_code for d in deliveries if d.status_code in REGISTERED_STATUSES]
+        # An office that has given the document back starts afresh with the next version.
+        former = list(takewhile(documents.is_given_back, versions[:-1])) if is_wanted else []
+        first, versions = versions[0], versions[len(former) :]
+        reported = (delivery.status_code for delivery in deliveries if delivery not in former)
+        registered = [code for code in reported if code in REGISTERED_STATUSES]
         if any(delivery.fetched_at for delivery in versions):
             registered += self._misplaced_statuses[office_id]
         status_code = max(registered, default=None)
@@ -518,7 +551,7 @@ class DocumentReader:
             status_code=status_code
             or next((d.status_code for d in current if d.status_code), None),
             due_on=self._find_due_date(deliveries),
-            requests=self._summarize_requests(office_id, versions[0]),
+            requests=self._summarize_requests(office_id, first),
             delivery=decisive,
             deliveries=tuple(deliveries),
         )
@@ -613,6 +646,7 @@ class DocumentReader:
                 for target in targets
             )
             sent = self._list_change_deliveries(main)
+            is_reached = main.answered_at or any(d.confirmed_at or d.status_code for d in sent)
             # A status shows that the office has the package, so that only its answer is missing.
             is_held = main.outcome is ChangeOutcome.UNKNOWN and any(
                 self._documents.get_delivery(record.delivery_id).status_code for record in records
@@ -628,6 +662,7 @@ class DocumentReader:
                     concerns_update=concerns_update,
                     is_overridden=all(record.cancelled_at for record in records),
                     is_delivered=not sent or any(map(has_arrived, sent)),
+                    awaited=sent[-1] if sent and not is_reached else None,
                     is_withdrawn=bool(sent)
                     and not is_stopping
                     and all(self._documents.is_withdrawn(d, unless_declined=True) for d in sent),

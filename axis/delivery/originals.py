@@ -14,7 +14,12 @@ from msgspec import structs
 
 from axis.delivery.admission.routes import DeliveryRoute, build_no_local_recipient_error
 from axis.delivery.change_requests import request_change
-from axis.delivery.decisions import build_file_decision, list_decisions, record_decisions
+from axis.delivery.decisions import (
+    build_file_decision,
+    list_decisions,
+    record_decision,
+    record_decisions,
+)
 from axis.delivery.delays import date_delayed_package, list_sender_packages
 from axis.delivery.document import (
     DecisionKind,
@@ -25,7 +30,12 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.moves import may_repeat_returned_file, stop_returned_copies
-from axis.delivery.reconciliation import build_pending_route, carry_delivery, ensure_delivery
+from axis.delivery.reconciliation import (
+    build_pending_route,
+    carry_delivery,
+    ensure_delivery,
+    reopen_delivery,
+)
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ChangeKind
 from axis.delivery.submission import PackageSubmission
@@ -144,7 +154,10 @@ def add_current_updates(
     local = [route for route in routes if not route.to_peer]
     if not (local and any(map(is_update, documents.list_packages(document)))):
         return
-    for update in filter(is_update, list_current_packages(documents, document, before=now)):
+    current = list_current_packages(documents, document, before=now)
+    texts = list(filter(documents.has_content, current))
+    outdated = texts[:-1] if texts and not is_update(texts[-1]) else []  # a new file stands alone
+    for update in (package for package in current if is_update(package) if package not in outdated):
         for route in local:
             if route.system_id is None and _precedes_addition(documents, document, update, route):
                 continue  # it may lead to a peer, which would take this version for the latest
@@ -224,6 +237,8 @@ def _record_addressees(
             is_replaced = other.state is DeliveryState.REDIRECTED and other.carried_by is None
             if is_replaced and other.address == code:
                 carry_delivery(documents, delivery, other, now)
+                if not submission.is_repair:
+                    reopen_substitute(documents, other, file, file.received_at, now)
         address = structs.replace(
             own, former_changes=before.former_changes, former_fetches=before.former_fetches
         ).replay(decisions)
@@ -233,6 +248,22 @@ def _record_addressees(
         if address.is_wanted and not (code in known and before.is_wanted):
             given.add(code)
     return given
+
+
+def reopen_substitute(
+    documents: DocumentSet, redirected: Delivery, file: Package, at: datetime, now: datetime
+) -> None:
+    """Retry what a redirection has sent elsewhere, after another system has sent the same bytes."""
+    document = documents.get_owner(file.id)
+    for delivery in documents.list_deliveries([documents.packages[redirected.package_id]]):
+        address = documents.get_address(delivery)
+        is_due = documents.is_missing(delivery) and not documents.has_agreed_to_return(delivery)
+        if document and delivery.redirect_of == redirected.id and is_due and not address.removed_by:
+            if address.recalled_by:
+                record_decision(documents, delivery, DecisionKind.RESEND, file, at)
+            documents.cancel_withdrawals(delivery, at)
+            reopen_delivery(documents, delivery, None, now)
+            add_current_updates(documents, document, [build_pending_route(delivery)], now)
 
 
 def _list_same_files(

@@ -298,7 +298,7 @@ class _OfficePlan:
             {
                 delivery.package_id: self._get_package(delivery)
                 for index, delivery in enumerate(standing)
-                if is_update(self._get_package(delivery))
+                if not documents.has_content(self._get_package(delivery))
                 or not any(
                     self._has_made_way(request, standing[index:])
                     for request in documents.list_current_withdrawals(delivery)
@@ -334,11 +334,16 @@ class _OfficePlan:
         return [a for key in offices & recipients.keys() for a in recipients[key].addresses]
 
     def _has_made_way(self, request: ChangeRequestRecord, deliveries: list[Delivery]) -> bool:
-        """Return whether the first delivery was withdrawn to make way for a regenerated file."""
+        """Return whether the first delivery was withdrawn to make way for another version."""
+        documents = self._documents
         first, *later = map(self._get_package, deliveries)
-        at = self._documents.packages[request.package_id].received_at
+        at = documents.packages[request.package_id].received_at
+        adding = {address.added_by for address in self._list_addresses()}
         return any(
-            not is_change(p) and p.digest != first.digest and p.received_at > at for p in later
+            (not is_change(p) or (p.id in adding and documents.has_content(p)))
+            and p.digest != first.digest
+            and p.received_at > at
+            for p in later
         )
 
     def _is_taken_away(self, delivery: Delivery) -> bool:

@@ -30,7 +30,7 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.moves import repeat_requests, stop_returned_copies
-from axis.delivery.originals import add_current_updates, list_awaiting_routes
+from axis.delivery.originals import add_current_updates, list_awaiting_routes, reopen_substitute
 from axis.delivery.reconciliation import (
     build_pending_route,
     build_route_to_holder,
@@ -110,6 +110,12 @@ def apply_resubmissions(
         opened = len(documents.changes.list_opened())
         routes = {str(r.address): r for r in (*resent.admission.routes, *resent.admission.unnamed)}
         given = _reopen_deliveries(documents, resent, due, routes, now)
+        for carrier in map(documents.get_carrier, documents.list_deliveries([resent.package])):
+            if (
+                carrier.package_id != resent.package.id
+                and carrier.state is DeliveryState.REDIRECTED
+            ):
+                reopen_substitute(documents, carrier, resent.package, resent.effective_at, now)
         if document := documents.get_owner(resent.package.id):
             given += _deliver_to_new_addresses(documents, document, resent, resent.admission, now)
             if not resent.admission.from_peer:  # a peer's axis forwards the updates itself
@@ -313,6 +319,16 @@ def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: dateti
         if request.cancelled_at <= resent.effective_at
         if resent.routed_at is None or resent.routed_at > request.asked_at  # else a peer's retry
     ]
+    # A delivery may have been redirected since. Its substitute has a later position.
+    asked = {request.delivery_id: request for request in requests}
+    targets = dict.fromkeys(request.target_package_id for request in requests)
+    for delivery in documents.list_deliveries(documents.packages[key] for key in targets):
+        if delivery.redirect_of and delivery.redirect_of in asked and delivery.id not in asked:
+            former = asked[delivery.redirect_of]
+            asked[delivery.id] = replace(
+                former, delivery_id=delivery.id, office_id=delivery.office_id
+            )
+            requests.append(asked[delivery.id])
     kinds = _list_decided_addresses(documents, change) if requests else {}
     for request in sorted(requests, key=lambda each: each.delivery_id):
         target = documents.get_delivery(request.delivery_id)
@@ -322,9 +338,7 @@ def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: dateti
             if kinds
             else _find_former_decision(documents, change, target)
         ):
-            # Neither a regenerated file nor a later withdrawal is undone.
-            last = address.decisions[-1] if address.decisions else None
-            if last and last.package_id != change.id and last.kind not in _CANCELLING_DECISIONS:
+            if not _is_renewable(documents, target, change):
                 continue
             record_decision(documents, target, kind, change, resent.effective_at)
             selected = _list_withdrawable(documents, target, change)
@@ -352,6 +366,25 @@ def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: dateti
         )
         if repeated.outcome in UNANSWERED_OUTCOMES:
             _deliver_request(documents, change, repeated, target, now)
+
+
+def _is_renewable(documents: DocumentSet, target: Delivery, change: Package) -> bool:
+    """Return whether a resubmitted withdrawal applies to an address again.
+
+    It undoes neither a later withdrawal, nor a later version that has given the document.
+    """
+    earlier = {p.digest for p in documents.packages.values() if p.received_at <= change.received_at}
+    for delivery in _list_withdrawable(documents, target, change):
+        version = documents.packages[delivery.package_id]
+        is_later = version.digest not in earlier and documents.has_content(version)
+        if is_later and not documents.is_added_copy(delivery):
+            return False
+    if not (decisions := documents.get_address(target).decisions):
+        return True
+    last = decisions[-1]
+    package = documents.packages.get(last.package_id)
+    is_addition = last.kind is DecisionKind.SEND and package is not None and is_update(package)
+    return last.package_id == change.id or last.kind in _CANCELLING_DECISIONS or is_addition
 
 
 def _list_decided_addresses(documents: DocumentSet, change: Package) -> dict[str, DecisionKind]:

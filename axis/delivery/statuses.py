@@ -15,7 +15,7 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.answers import apply_answer, match_answer
+from axis.delivery.answers import apply_answer, close_requests_about_returned, match_answer
 from axis.delivery.causes import UNKNOWN_RECEPTION_CAUSE, VXP_LINK_DOOR
 from axis.delivery.change_requests import RequestedChange, request_change, route_requests
 from axis.delivery.decisions import record_decision
@@ -172,6 +172,9 @@ def apply_status(
     if _is_over_link(submission, delivery) and package.status_code in list_receiver_statuses():
         for reported in (delivery, *match.further):
             confirm_by_status(documents, documents.get_delivery(reported.id), now)
+    if is_progress and status_code == REFUSED_STATUS:
+        documents.refused_at[delivery.id] = package.received_at
+        close_requests_about_returned(documents)
     if match.request is not None and advances:
         apply_answer(documents, match.request, package, submission.senders, now)
     take_backs = _list_take_backs(documents, match)
@@ -271,6 +274,7 @@ class _StatusMatcher:
             own,
             key=lambda d: (
                 self.documents.has_fetched(d),
+                not self.documents.is_given_back(d),
                 d.held_reason != UNKNOWN_RECEPTION_CAUSE,
                 not is_recall(packages[d.package_id]),
                 not is_change(packages[d.package_id]),

@@ -10,7 +10,7 @@ from uuid import UUID
 from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.change_requests import get_withdrawal_kind, request_change
 from axis.delivery.change_targets import list_added_deliveries
-from axis.delivery.decisions import list_decisions, record_decision
+from axis.delivery.decisions import list_decisions, record_decision, was_wanted
 from axis.delivery.document import (
     WITHDRAWING_DECISIONS,
     DecisionKind,
@@ -56,7 +56,7 @@ def plan_update_recall(
     others = [
         delivery
         for delivery in documents.list_deliveries(match.named)
-        if delivery.id not in selected and _was_wanted(documents, delivery, at)
+        if delivery.id not in selected and was_wanted(documents, delivery, at)
     ]
     # Offices that were given the document later have the update although it did not address them.
     since = match.named[0].received_at
@@ -108,11 +108,6 @@ def _is_wanted_without(
     return address.was_recipient(since - TIMESTAMP_STEP) and address.replay(others).is_wanted
 
 
-def _was_wanted(documents: DocumentSet, delivery: Delivery, at: datetime) -> bool:
-    address = documents.get_address(delivery)
-    return address.replay(d for d in list_decisions(documents, address) if d.at <= at).is_wanted
-
-
 def complete_later_additions(
     documents: DocumentSet, document: Document, recall: Package, now: datetime
 ) -> None:
@@ -146,9 +141,11 @@ def complete_later_recalls(
     The national axis has other recipients, so its delays are recorded as doubts instead.
     """
     for recall in _list_later_recalls(documents, change.received_at):
-        if recall.id != change.id and VXP_LINK_DOOR not in {recall.door, change.door}:
-            reconcile(documents, now)  # the change may have moved an address to another office
-            for document in changed:
+        if recall.id == change.id or VXP_LINK_DOOR in {recall.door, change.door}:
+            continue
+        for document in changed:
+            if _find_recalled_updates(documents, document, recall):
+                reconcile(documents, now)  # the change may have moved an address to another office
                 _complete_recall(documents, document, recall, change, now)
 
 
@@ -165,7 +162,7 @@ def _complete_recall(
     )
     notices = documents.list_deliveries([recall])
     addressed = {notice.address: (notice.office_id,) for notice in notices}
-    recalled = _find_recalled_updates(documents, document, recall, asked)
+    recalled = _find_recalled_updates(documents, document, recall)
     for match in select_recipients(documents, recalled, addressed):
         selected, effects = match.deliveries, UpdateRecallEffects()
         if not is_last_decision:  # the other deliveries follow the sender's later decisions
@@ -185,9 +182,10 @@ def _complete_recall(
 
 
 def _find_recalled_updates(
-    documents: DocumentSet, document: Document, recall: Package, asked: Collection[UUID]
+    documents: DocumentSet, document: Document, recall: Package
 ) -> list[DocumentMatch]:
     """Return the updates that a recall withdraws. Its requests show which of them it has named."""
+    asked = {r.delivery_id for r in documents.iter_requests() if r.package_id == recall.id}
     packages = [p for p in documents.list_packages(document) if p.received_at <= recall.received_at]
     targets = [
         delivery.package_id

@@ -14,6 +14,7 @@ from axis.delivery.document_state import DocumentReader, RecipientState, find_du
 from axis.delivery.states import ENDED_STATES, OPEN_STATES, DeliveryState
 from axis.delivery.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery, Package
+from axis.envelope.values import BusinessType
 
 #: States of a delivery that is in a mailbox, and that the system has still to fetch.
 QUEUED_STATES: Final = frozenset({DeliveryState.ROUTED, DeliveryState.OFFERED})
@@ -49,7 +50,7 @@ def list_standing_packages(
         is_wanted = any(documents.get_address(delivery).is_wanted for delivery in sent)
         return is_wanted and all(documents.is_withdrawn(documents.get_carrier(d)) for d in sent)
 
-    in_force = DocumentReader(documents, document).in_force
+    in_force = DocumentReader(documents, document).standing
     return [p for p in in_force if p.received_at <= at and not is_recalled(p)]
 
 
@@ -114,8 +115,11 @@ class VersionChain:
     def is_covered(self, delivery: Delivery, *, or_will_be: bool = False) -> bool:
         """Return whether an office does not need a version, because another file has brought it.
 
-        With ``or_will_be``, a later version also counts while it is on its way.
+        With ``or_will_be``, a later version also counts while it is on its way, and a replacement
+        counts even if it has failed, because only the replacement should be sent again.
         """
+        if or_will_be and self._is_replaced(delivery):
+            return True
         if not self._has_content(delivery):
             return False
         later = [other for other in self.list_later(delivery) if self._has_content(other)]
@@ -128,17 +132,23 @@ class VersionChain:
         files = [d for d in files if d in later or is_same(package, self._get_package(d))]
         if delivery.state is DeliveryState.RECALLED:  # its office may have another address
             files = [other for other in files if other.package_id != delivery.package_id]
-        later = [] if self.sets_due_date(delivery) else later
+        is_withdrawn = self._documents.is_withdrawn(delivery)  # in favour of a later version
+        later = [] if self.sets_due_date(delivery) and not is_withdrawn else later
         is_ended = delivery.state in ENDED_STATES  # its office may have closed since
         coming = [other for other in files if is_ended or other.office_id == delivery.office_id]
-        coming += later if or_will_be else ()
+        updates = [other for other in later if is_update(self._get_package(other))]
+        coming += later if or_will_be else updates if is_withdrawn else ()
         return any(map(self.is_kept, (*later, *files))) or any(map(self._is_coming, coming))
 
     def sets_due_date(self, delivery: Delivery) -> bool:
-        """Return whether a delivery has a due date that the later updates leave as it is."""
+        """Return whether a delivery has a due date that the later versions leave as it is."""
         later = list(map(self._get_package, self.list_later(delivery)))
-        is_open = all(map(is_update, later)) and find_due_date(later) is None
+        is_open = not self._is_replaced(delivery) and find_due_date(later) is None
         return is_open and get_due_date(self._get_package(delivery)) is not None
+
+    def _is_replaced(self, delivery: Delivery) -> bool:
+        later = map(self._get_package, self.list_later(delivery))
+        return any(package.business_type == BusinessType.REPLACE for package in later)
 
     def must_wait(self, delivery: Delivery) -> bool:
         """Return whether an update must wait for an earlier package that is held or parked."""

@@ -140,7 +140,7 @@ def load_document_set(
         take_backs = {
             r.package_id for r in documents.iter_requests() if r.kind is ChangeKind.TAKE_BACK
         }
-        if scope.is_locked and (take_backs := take_backs.difference(package_ids)):
+        if take_backs := take_backs.difference(package_ids):
             deliveries += _select_deliveries(connection, take_backs, scope)
         _load_contents(connection, documents, is_event=is_event)
     documents.load_deliveries(sorted(deliveries, key=lambda delivery: delivery.position))
@@ -167,6 +167,15 @@ def select_document_packages(document_ids: Collection[UUID]) -> sa.CompoundSelec
     return sa.union(
         sa.select(PACKAGE.c.id).where(PACKAGE.c.id.in_(document_ids)).correlate(None),
         sa.select(c.package_id).where(c.document_id.in_(document_ids)).correlate(None),
+    )
+
+
+def find_related_ids(connection: sa.Connection, package_ids: Collection[UUID]) -> set[UUID]:
+    """Return the ids of all packages of some packages' documents, with changes and statuses."""
+    parts = select_document_packages(set(find_owner_ids(connection, package_ids).values()))
+    ids = set(connection.scalars(parts))
+    return ids.union(
+        connection.scalars(sa.select(PACKAGE.c.id).where(PACKAGE.c.about_package_id.in_(ids)))
     )
 
 
@@ -273,11 +282,11 @@ def _load_deciding_packages(connection: sa.Connection, documents: DocumentSet) -
 
 
 def _load_contents(connection: sa.Connection, documents: DocumentSet, *, is_event: bool) -> None:
-    """Load the attachments' digests of the updates, and of files that have or may get a copy."""
+    """Load the attachments' digests that are needed to compare a document's versions."""
     ids = [key for key, package in documents.packages.items() if is_update(package)]
     for document in documents.documents.values():
         files = [key for key in document.package_ids if not is_change(documents.packages[key])]
-        ids += files if len(files) > 1 or is_event else ()
+        ids += files if len(document.package_ids) > 1 or is_event else ()
     if ids:
         documents.contents |= find_attachment_digests(connection, ids)
 

@@ -34,6 +34,7 @@ from axis.envelope.values import (
     ReceiverType,
     StatusCode,
 )
+from axis.envelope.writer import encode_package
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.mailbox import (
@@ -141,6 +142,11 @@ class World:
         """Send one document by itself."""
         sender = system or SYSTEM_OF[envelope.sender.organ_id]
         return self.relay(self.sign(envelope), system=sender)[0]
+
+    def send_bare(self, update: DocumentEnvelope, **notice_fields: Any) -> UUID:
+        """Send an update of the ministry without attachments."""
+        bare = encode_package(structs.replace(update, manifest=(), attachments=()), {})
+        return self.relay(self.axis.sign(MINISTRY, bare), **notice_fields)[0]
 
     def report(self, code: str, about: DocumentEnvelope, *, by: str, to: str = MINISTRY) -> UUID:
         """Send a status about a document."""

@@ -16,9 +16,9 @@ from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import process_events
 from axis.delivery.status_rules import (
     BEFORE_REGISTRATION_ERROR,
+    REGISTERED_STATUSES,
     SENDER_STATUSES,
     STOPPING_CHANGE_KINDS,
-    list_receiver_statuses,
 )
 from axis.delivery.statuses import (
     find_status_documents,
@@ -98,7 +98,7 @@ def _load_reported_documents(
         is_relayed = (
             submission.reports_for or submission.admission.is_national or submission.moved_at
         )
-        if is_relayed or status.status_code.value not in list_receiver_statuses():
+        if is_relayed or status.status_code.value not in {"01", *REGISTERED_STATUSES}:
             depth = LoadDepth.RECIPIENTS
         names = [reference.name for reference in list_status_references(status)]
         wanted.append((names, submission.senders if is_from_sender else target))
@@ -109,6 +109,8 @@ def _load_reported_documents(
             if attempt < len(names) and names[0] not in named:
                 senders[names[attempt]].update(possible)
         named |= find_named_packages(connection, senders, types=types)
+    if any(len(keys) > 1 for keys in named.values()):
+        depth = LoadDepth.RECIPIENTS  # the office may have given back one of these packages
     unknown = {name for names, _ in wanted if names[0] not in named for name in names}
     stubs = find_known_documents(connection, (), unknown) if unknown else ()
     ids = {stub.id for stub in stubs}.union(*named.values())

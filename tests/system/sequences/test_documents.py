@@ -444,10 +444,11 @@ def test_a_recall_that_is_sent_again_recalls_what_was_sent_again(world: World) -
 def test_an_update_that_is_sent_again_reaches_the_removed_office_that_has_the_document(world):
     paper = document(to=(PROVINCE, OTHER))
     data = world.sign(paper)
-    update = world.sign(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER]))
+    removal = structs.replace(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER]), manifest=())
+    update = world.axis.sign(MINISTRY, encode_package(removal))
     first, asked = world.relay(data, update)
     assert OTHER not in world.states(asked)
-    world.send(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=100))
+    world.send_bare(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=100))
     world.relay(data)
     world.take(world.deliveries(first)[OTHER])
     told = []

@@ -93,8 +93,7 @@ def test_an_added_office_gets_the_document_and_not_an_update_without_attachments
     first = world.send(paper)
     for number, code in enumerate((OTHER, BUILDING)):
         update = change_of(paper, UPDATE, to=[PROVINCE], added=[code], number=number)
-        bare = encode_package(structs.replace(update, manifest=(), attachments=()), {})
-        (sent,) = world.relay(world.axis.sign(MINISTRY, bare))
+        sent = world.send_bare(update)
         assert world.states(sent) == {PROVINCE: "routed"}
     assert world.states(first) == dict.fromkeys((PROVINCE, OTHER, BUILDING), "routed")
 
@@ -106,9 +105,9 @@ def test_a_resubmission_reaches_only_the_offices_that_the_sender_still_wants(
     paper = document(to=(PROVINCE, OTHER))
     data = world.sign(paper)
     (first,) = world.relay(data)
-    world.send(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER]))
+    world.send_bare(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER]))
     if added_again:
-        world.send(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=100))
+        world.send_bare(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=100))
     world.order(OperatorAction.GIVE_UP, world.deliveries(first)[PROVINCE])
     world.relay(data)
     assert world.states(first) == {PROVINCE: "routed", OTHER: state}

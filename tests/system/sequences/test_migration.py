@@ -114,7 +114,7 @@ def test_recalls_of_version_1_1_continue_after_the_upgrade(world):
     assert cancelled == [{("pending", False), ("stopped", True)}] * 2
     assert after[1:] == before[1:]
 
-    world.relay(world.sign(change_of(paper, UPDATE, to=[OTHER], added=[PROVINCE])))
+    world.send_bare(change_of(paper, UPDATE, to=[OTHER], added=[PROVINCE]))
     assert world.states(first) == {PROVINCE: "confirmed", OTHER: "routed"}
     assert world.states(recall) == {PROVINCE: "recalled", OTHER: "recalled"}
 

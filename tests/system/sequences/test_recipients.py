@@ -11,7 +11,6 @@ from msgspec import structs
 from axis.delivery.states import OperatorAction
 from axis.directory.values import ReceiveMethod
 from axis.envelope.values import BusinessInfo, BusinessType, ReplacementInfo
-from axis.envelope.writer import encode_package
 from axis.services.packages.results import find_verdict
 from axis.services.retention.classes import build_retention_rules
 from axis.services.retention.purge import purge_expired_bodies
@@ -35,11 +34,6 @@ def view(world, package_id):
 
 def waiting(world, system):
     return [item.delivery.package_id for item in world.mailbox(system)]
-
-
-def send_bare(world, update, **notice):
-    bare = encode_package(structs.replace(update, manifest=(), attachments=()), {})
-    return world.relay(world.axis.sign(MINISTRY, bare), **notice)[0]
 
 
 def count_recipients(world):
@@ -150,8 +144,8 @@ def test_a_resubmission_that_is_no_longer_valid_reopens_nothing(world):
 def test_an_office_that_is_added_again_gets_the_document_and_not_only_the_update(world):
     paper = document(to=(PROVINCE, OTHER))
     first = world.send(paper)
-    send_bare(world, change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER]))
-    update = send_bare(world, change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=100))
+    world.send_bare(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER]))
+    update = world.send_bare(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=100))
     assert set(waiting(world, "khac")) == {first, update}
 
 
@@ -164,7 +158,7 @@ def test_an_office_cannot_be_added_without_content_after_the_purge(world):
     purge_expired_bodies(
         world.engine, axis.bodies, axis.sealer, kept, now=world.now, wall=world.now.timestamp
     )
-    update = send_bare(world, change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER]))
+    update = world.send_bare(change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER]))
     assert world.answer(update) == "change.content-purged"
 
 
@@ -175,7 +169,7 @@ def test_an_office_that_an_early_update_adds_gets_the_document(world, is_validat
     if is_validated_first:
         _, first = world.relay(world.sign(update), world.sign(paper))
     else:
-        send_bare(world, update)
+        world.send_bare(update)
         first = world.send(paper)
     world.scheduler().release_deliveries()
     assert first in waiting(world, "khac")
@@ -187,7 +181,7 @@ def test_recalling_an_update_removes_the_office_that_it_added(world, to):
     data = world.sign(paper)
     (first,) = world.relay(data)
     update = change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER])
-    send_bare(world, update)
+    world.send_bare(update)
     assert world.answer(world.send(change_of(update, RECALL, to=to, number=100))) == "accepted"
     world.relay(data)
     assert world.states(first) == {PROVINCE: "routed", OTHER: "recalled"}
@@ -213,7 +207,7 @@ def test_a_peer_cannot_forward_a_document_to_an_office_that_the_sender_has_not_a
     data, notice = world.sign(paper), {"system": PEER, "forwarded_to": (PROVINCE,)}
     (first,) = world.relay(data, **notice)
     assert world.answer(first) == "recipient.not-here"
-    send_bare(world, change_of(paper, UPDATE, to=[OTHER], added=[PROVINCE]), **notice)
+    world.send_bare(change_of(paper, UPDATE, to=[OTHER], added=[PROVINCE]), **notice)
     world.relay(data, **notice)
     assert world.states(first) == {PROVINCE: "routed"}
 

@@ -188,6 +188,10 @@ class DocumentIntent:
                 self.wishes[address] = True
             elif name == self.original and name not in self.meant[address]:
                 self.wishes[address] = None if self.withdrawals[address] else True
+            elif text.is_version and not is_repeated and address not in text.removes:
+                # An update with attachments gives the document. An early one leaves that open.
+                if not self.wishes.get(address):
+                    self.wishes[address] = None if name in self.early else True
             elif is_repeated and self.wishes.get(address) is False and text.is_version:
                 self.wishes[address] = self._judge_resubmission(entry, address)
             self.wishes.setdefault(address, None)
