@@ -102,6 +102,7 @@ class DocumentRequest(ApiSchema, frozen=True):
     concerns_update: bool  #: it recalls an update, and not the document
     overridden: bool  #: the sender has cancelled this recall or removal
     delivered: bool  #: the change has reached the office's mailbox
+    confirmed: bool  #: the office's system has confirmed the change, or the office has answered
     withdrawn: bool  #: the sender has recalled the update or replacement
 
 

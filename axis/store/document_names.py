@@ -21,6 +21,7 @@ from axis.store.search_index import build_words_filter, find_unindexed_time
 from axis.store.tables.console import DOCUMENT_SEARCH
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.directory import SYSTEM
+from axis.store.tables.documents import DOCUMENT, DOCUMENT_LINK
 from axis.store.tables.peers import PEER_RECEIVED_ITEM, PEER_SEND
 from axis.store.visibility import build_visible_delivery_filter
 
@@ -93,6 +94,17 @@ def add_similar_numbers(
     found = connection.scalars(sa.union(signs.where(_P.id.in_(indexed)), recent))
     similar = frozenset(sign for sign in found if get_number_key(sign) == key)
     return replace(names, key=key, similar=similar - names.spellings)
+
+
+def build_stub_filter(text: str) -> sa.ColumnElement[bool]:
+    """Build an SQL condition for the changes that name an unknown document by a text."""
+    names, link = list_number_spellings(text.strip()[:_MAX_NAME_LENGTH]), DOCUMENT_LINK.c
+    # A DocumentId usually ends with the number. The index on fingerprints finds the few stubs.
+    ends = (DOCUMENT.c.name.endswith(f",{name}", autoescape=True) for name in names)
+    stubs = sa.select(DOCUMENT.c.id).where(
+        DOCUMENT.c.fingerprint.is_(None), sa.or_(DOCUMENT.c.name.in_(names), *ends)
+    )
+    return _P.id.in_(sa.select(link.package_id).where(link.document_id.in_(stubs)))
 
 
 def _find_package_ids(

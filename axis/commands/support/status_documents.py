@@ -130,29 +130,19 @@ def iter_verdict_lines(
 def _print_other_recipients(
     reporter: RecipientReporter, reports: Sequence[RecipientReport], *, every: bool
 ) -> None:
-    """Print the recipients that need no attention, or only count their answers."""
-    if every:
-        cards = reporter.list_cards(reports)
-        rows = [
-            [_name_recipient(report, card), report.text]
-            for report, card in zip(reports, cards, strict=True)
-        ]
-    elif any(";" in report.text or not report.is_wanted for report in reports):
-        examples = {report.text: report for report in reports}
-        counts = Counter(report.text for report in reports).most_common()
-        rows = [[_name_group(reporter, examples[text], count), text] for text, count in counts]
-    else:
+    """Print the recipients that need no attention. Many with the same answer are only counted."""
+    if not (every or any(";" in report.text or not report.is_wanted for report in reports)):
         return
+    counts = Counter(report.text for report in reports)
+    named = [report for report in reports if every or counts[report.text] <= _MAX_LISTED]
+    pairs = zip(named, reporter.list_cards(named), strict=True)
+    rows = [[_name_recipient(report, card), report.text] for report, card in pairs]
+    for text, count in () if every else counts.most_common():
+        if count > _MAX_LISTED:
+            rows.append([translate("each of {count} offices").format(count=count), text])
     if rows:
         click.echo()
         print_indented_table(rows)
-
-
-def _name_group(reporter: RecipientReporter, example: RecipientReport, count: int) -> str:
-    """Return the name of a group's only office, or else the number of its offices."""
-    if count == 1:
-        return _name_recipient(example, *reporter.list_cards([example]))
-    return translate("each of {count} offices").format(count=count)
 
 
 def _iter_advice(why: DeliveryExplanation, sender: OfficeCard, lang: Lang) -> Iterator[str]:

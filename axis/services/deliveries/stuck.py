@@ -35,6 +35,7 @@ from axis.store.delivery_search import (
     select_unanswered_requests,
 )
 from axis.store.directory import find_office_names
+from axis.store.documents import find_related_ids
 from axis.store.engine import transaction
 from axis.store.notifications import count_open_deliveries
 from axis.store.pending_packages import list_pending_packages
@@ -44,6 +45,7 @@ __all__ = [
     "DeliveryFilter",
     "DeliveryMatch",
     "StuckDeliveryReport",
+    "add_changes",
     "build_report_filter",
     "compute_late_thresholds",
     "count_unconfirmed_messages",
@@ -89,7 +91,7 @@ def list_stuck_deliveries(
     is_default = chosen == DeliveryFilter()
     chosen = build_report_filter(chosen, settings, now)
     with transaction(engine) as connection:
-        found = select_deliveries(connection, chosen, limit=limit)
+        found = select_deliveries(connection, add_changes(connection, chosen), limit=limit)
         count, oldest = (
             (0, None) if found else count_unfinished_deliveries(connection, chosen.within)
         )
@@ -171,6 +173,14 @@ def build_report_filter(
         routed_after=since - 2 * lifetime,
     )
     return replace(chosen, failures=failures)
+
+
+def add_changes(connection: sa.Connection, chosen: DeliveryFilter) -> DeliveryFilter:
+    """Extend a filter for some documents to their recalls, updates, replacements and statuses."""
+    if not (ids := chosen.selection.package_ids):
+        return chosen
+    related = ids | find_related_ids(connection, ids)
+    return replace(chosen, selection=replace(chosen.selection, package_ids=related))
 
 
 def compute_late_thresholds(settings: Settings, now: datetime) -> LateThresholds:

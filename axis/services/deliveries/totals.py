@@ -25,7 +25,12 @@ from axis.delivery.states import OperatorAction
 from axis.directory.selection import expand_with_subordinates
 from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact
-from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter, select_unrouted
+from axis.services.deliveries.stuck import (
+    DeliveryFilter,
+    add_changes,
+    build_report_filter,
+    select_unrouted,
+)
 from axis.services.reports.locations import find_office_contact, get_office_snapshot
 from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
@@ -119,6 +124,7 @@ def count_stuck_deliveries(
     waiting = select_unrouted(unrouted, chosen)
     chosen = build_report_filter(chosen, settings, now)
     with transaction(engine) as connection:
+        chosen = add_changes(connection, chosen)
         total = None if is_brief else count_matching_deliveries(connection, chosen)
         if by is DeliveryGrouping.CAUSE:
             own = _count_unrouted(waiting, now, lambda each, _: each.cause.value)

@@ -36,6 +36,7 @@ from axis.services.search.queries import (
 from axis.services.search.refusals import OpenRefusal, list_open_refusals
 from axis.services.search.unrouted import UnroutedPackage
 from axis.store.directory import find_office_names
+from axis.store.document_names import build_stub_filter
 from axis.store.engine import transaction
 from axis.store.packages import select_packages
 from axis.store.selection import build_package_filter
@@ -148,6 +149,8 @@ class DocumentLookup:
         A citation counts only if the document accounts for its date and each of its other words.
         """
         matches = self.find(text, selection)
+        if not matches.documents:
+            matches = self._find_changes(text, selection) or matches
         if matches.documents:
             return matches
         if (citation := parse_citation(text)) is None:
@@ -175,6 +178,14 @@ class DocumentLookup:
             return by_words
         others = [p for p in by_words.documents if p.id not in cited.package_ids]
         return replace(cited, documents=fitting, others=[*cited.others, *others[-MAX_SUGGESTIONS:]])
+
+    def _find_changes(self, name: str, selection: Selection) -> DocumentMatches | None:
+        """Return the changes of a document that has never passed this axis, if there are any."""
+        with transaction(self.engine) as connection:
+            chosen = build_stub_filter(name) & build_package_filter(selection, self.scope)
+            found = select_packages(connection, chosen, scope=self.scope, limit=MAX_NAMED_PACKAGES)
+            documents = list_distinct_documents(connection, found)
+        return DocumentMatches(name=name, documents=documents, packages=found) if found else None
 
     def list_refusals(self, packages: Sequence[Package]) -> list[OpenRefusal]:
         """Return the refusals and waiting changes of the document with some packages."""

@@ -23,7 +23,11 @@ from axis.plurals import MessageTemplate
 from axis.services.deliveries.invariants import list_reported_violations
 from axis.services.search.lookup import DocumentMatches, get_origin
 from axis.services.search.queries import DocumentSearchResult, load_search_results
-from axis.services.search.trace.outcome import describe_gaps, summarize_withdrawal
+from axis.services.search.trace.outcome import (
+    describe_gaps,
+    describe_versions,
+    summarize_withdrawal,
+)
 from axis.services.search.trace.summary import PROGRESS_LABELS
 from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
@@ -129,7 +133,8 @@ class DocumentStatus:
         if late or due:
             texts.append((_OVERDUE_SINCE if due else _OVERDUE) if late else _DUE)
         sentences += [MessageTemplate(t.in_language(lang)).format(**facts) for t in texts]
-        return sentences + gaps
+        versions = describe_versions(result.document, lang) if result.document else []
+        return sentences + versions + gaps
 
     def explain_package(self, lang: Lang) -> DeliveryExplanation | None:
         """Return what has stopped a package whose recipients are not known."""

@@ -12,7 +12,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import DELIVERY_CAUSES, RETURNED_CAUSE, UNANSWERED_CAUSE, ResponsibleParty
+from axis.delivery.causes import RETURNED_CAUSE, UNANSWERED_CAUSE, ResponsibleParty
 from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.document import is_update
 from axis.delivery.document_state import (
@@ -22,7 +22,7 @@ from axis.delivery.document_state import (
 )
 from axis.delivery.reach import SystemReachability
 from axis.delivery.states import FINAL_STATES, DeliveryState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, UNANSWERED_OUTCOMES
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, UNANSWERED_OUTCOMES, ChangeKind
 from axis.delivery.values import Delivery, Package
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
@@ -30,7 +30,11 @@ from axis.formats.periods import describe_time
 from axis.services.reports.locations import find_office_contact, get_office_snapshot
 from axis.services.search.selection import SelectionResolver
 from axis.services.search.trace.history import find_failure_reasons
-from axis.services.search.trace.outcome import RECEPTION_LABELS, describe_recipient
+from axis.services.search.trace.outcome import (
+    RECEPTION_LABELS,
+    describe_downloads,
+    describe_recipient,
+)
 from axis.services.search.trace.waiting import DeliveryExplanation, explain_cause
 from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
@@ -44,6 +48,9 @@ if TYPE_CHECKING:
 _OFFLINE: Final = BilingualText(en="offline since {}", vi="mất kết nối từ {}")
 _SEEN: Final = BilingualText(en="last seen {}", vi="kết nối lần cuối {}")
 _BY_REDIRECTION: Final = BilingualText(en="by redirection", vi="do chuyển hướng")
+_RECALL_UNREACHED: Final = BilingualText(
+    en="the recall has not reached the recipient ({})", vi="yêu cầu thu hồi chưa đến nơi nhận ({})"
+)
 _NEVER: Final = BilingualText(en="has never received anything", vi="chưa từng nhận văn bản")
 #: A stream of many documents forgets the offices that it has looked up beyond this number.
 _MAX_CACHED_OFFICES: Final = 50_000
@@ -76,12 +83,22 @@ class RecipientReport:
     detail: str = ""  #: its connection, or the reason that it or an operator has given
     due_at: datetime | None = None
     is_overdue: bool = False
+    awaited_recall: Delivery | None = None  #: it must answer this, but has not received it
+    is_outdated: bool = False  #: it will not get the document, and was sent a replacement
+
+    @property
+    def missing(self) -> Delivery | None:
+        """The delivery of the version or the recall that the office still needs."""
+        if self.is_outdated:
+            return None
+        return self.delivery if self.is_lacking else self.awaited_recall
 
     @property
     def has_problem(self) -> bool:
         """Whether it is overdue, or will not get the document without somebody's help."""
         is_moving = self.reception in {ReceptionState.IN_TRANSIT, ReceptionState.RECEIVED}
-        return self.is_lacking and (self.is_overdue or not (is_moving and self.is_pending))
+        is_needed = self.is_lacking and not self.is_outdated
+        return is_needed and (self.is_overdue or not (is_moving and self.is_pending))
 
 
 @dataclass
@@ -98,7 +115,7 @@ class RecipientReporter:
     def report(self, states: Sequence[DocumentState]) -> list[list[RecipientReport]]:
         """Return the reports on each document's recipients, in the sender's order."""
         reports = [[self._assess(each, state) for each in state.recipients] for state in states]
-        lacking = [r.delivery for group in reports for r in group if r.is_lacking and r.delivery]
+        lacking = [report.missing for group in reports for report in group if report.missing]
         if not lacking:
             return reports
         # Most documents have arrived, and the code that explains delays is slow to import.
@@ -137,14 +154,15 @@ class RecipientReporter:
         due_at = None
         if delivery is not None and is_pending:
             due_at = self._deadlines.compute_deadline(delivery.lane, delivery.routed_at)
-        is_asked = any(
-            request.kind in STOPPING_CHANGE_KINDS and request.outcome in UNANSWERED_OUTCOMES
+        asked = [
+            request
+            for request in recipient.requests
+            if request.kind in STOPPING_CHANGE_KINDS and request.outcome in UNANSWERED_OUTCOMES
+        ]
+        is_replaced = any(
+            request.kind is ChangeKind.REPLACE and not request.is_withdrawn
             for request in recipient.requests
         )
-        unreached = {r.package_id for r in recipient.requests if not r.is_delivered}
-        cause = recipient.delivery.held_reason or ""
-        if recipient.delivery.package_id not in unreached or cause not in DELIVERY_CAUSES:
-            cause = UNANSWERED_CAUSE
         text = describe_recipient(recipient, state, self.lang)
         if recipient.delivery.redirect_of is not None:
             text += f"; {_BY_REDIRECTION.in_language(self.lang)}"
@@ -158,7 +176,9 @@ class RecipientReporter:
             is_wanted=recipient.is_wanted,
             is_lacking=delivery is not None,
             is_pending=is_pending,
-            why=explain_cause(cause, self.lang) if is_asked else None,
+            why=explain_cause(UNANSWERED_CAUSE, self.lang) if asked else None,
+            awaited_recall=next((r.awaited for r in asked if r.awaited), None),
+            is_outdated=is_replaced and delivery is not None and not is_pending,
             due_at=due_at,
             is_overdue=due_at is not None and due_at <= self.now,
         )
@@ -169,15 +189,20 @@ class RecipientReporter:
         why: Mapping[UUID, DeliveryExplanation],
         reasons: Mapping[UUID, str],
     ) -> RecipientReport:
-        delivery = report.delivery
-        if delivery is None or not report.is_lacking:
+        delivery = report.missing
+        if delivery is None or not (report.is_lacking or delivery.id in why):
             return report
         reason, detail = why.get(delivery.id), reasons.get(delivery.id, "")
-        if report.reception is ReceptionState.RETURNED or reason is None:
+        if reason is None or (report.is_lacking and report.reception is ReceptionState.RETURNED):
             reason = explain_cause(RETURNED_CAUSE, self.lang)
         elif delivery.held_reason is None and reason.owner is ResponsibleParty.RECEIVER:
             detail = self.describe_connection(delivery.system_id or "")
-        return replace(report, why=reason, detail="" if detail in reason.text else detail)
+        if not report.is_lacking:
+            text = _RECALL_UNREACHED.in_language(self.lang).format(reason.summary or reason.text)
+            reason = replace(reason, text=text, summary="")
+        details = [] if detail in reason.text else [detail]
+        details += describe_downloads(delivery, self.lang)
+        return replace(report, why=reason, detail="; ".join(details))
 
     def describe_connection(self, system_id: str) -> str:
         """Return since when a system is offline, or when it was last seen."""

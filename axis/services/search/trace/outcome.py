@@ -19,7 +19,8 @@ from axis.delivery.document_state import (
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, REQUEST_OUTCOME_LABELS
 from axis.delivery.status_rules import UNANSWERED_OUTCOMES, ChangeKind, ChangeOutcome
-from axis.delivery.values import Package
+from axis.delivery.transitions import MAX_DOWNLOADS
+from axis.delivery.values import Delivery, Package
 from axis.envelope.types.rules import BilingualLabel
 from axis.errors import Lang
 
@@ -62,9 +63,19 @@ _UPDATE_RECALL: Final = BilingualLabel(en="recall of an update", vi="yêu cầu 
 _SENT_AGAIN: Final = BilingualLabel(en=", then sent again", vi=", sau đó văn bản được gửi lại")
 _SUCCESSOR: Final = BilingualLabel(en="through its successor {}", vi="qua cơ quan kế thừa {}")
 _WITHDRAWN: Final = BilingualLabel(en=", then recalled", vi=", sau đó bị thu hồi")
-_NOT_DELIVERED: Final = BilingualLabel(en="has not reached the office", vi="chưa đến nơi nhận")
+_NOT_DELIVERED: Final = BilingualLabel(en="not received yet", vi="chưa đến nơi nhận")
 _OTHER_VERSION: Final = BilingualLabel(
     en="does not have the version in force", vi="chưa có phiên bản đang có hiệu lực"
+)
+_SENT_TWICE: Final = BilingualLabel(
+    en="Sent twice with different content.", vi="Văn bản được gửi hai lần với nội dung khác nhau."
+)
+_SENT_OFTEN: Final = BilingualLabel(
+    en="Sent {} times with different content.", vi="Văn bản được gửi {} lần với nội dung khác nhau."
+)
+_SEVERAL_VERSIONS: Final = BilingualLabel(en="received {} versions", vi="đã nhận {} phiên bản")
+_FETCH_COUNT: Final = BilingualLabel(
+    en="fetched the same package {} times", vi="đã tải cùng một gói tin {} lần"
 )
 _RECEIVED_COUNT: Final = BilingualLabel(
     en="Recipients that now have the document: {} of {}.", vi="{}/{} nơi nhận đang có văn bản."
@@ -100,7 +111,8 @@ def summarize_withdrawal(state: DocumentState | None, lang: Lang) -> str | None:
     if state is None:
         return None
     is_recall = state.outcome in {DocumentOutcome.RECALLED, DocumentOutcome.PARTLY_RECALLED}
-    if is_recall and {*UNANSWERED_OUTCOMES, ChangeOutcome.REFUSED} & _list_answers(state).keys():
+    outcomes = {request.outcome for request in _list_withdrawals(state)} if is_recall else set()
+    if outcomes & {*UNANSWERED_OUTCOMES, ChangeOutcome.REFUSED}:
         return _RECALL_REQUESTED.in_language(lang).format(_count_answers(state, lang))
     return describe_withdrawal(state.outcome, lang)
 
@@ -125,14 +137,27 @@ def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
     sentences.append(_RECEIVED_COUNT.in_language(lang).format(received, len(receptions)))
     if unknown := receptions.count(ReceptionState.UNKNOWN):
         sentences.append(_UNKNOWN_COUNT.in_language(lang).format(unknown))
-    sentences += describe_gaps(state, lang)
+    sentences += describe_versions(state, lang) + describe_gaps(state, lang)
     if state.outcome not in {DocumentOutcome.RECALLED, DocumentOutcome.REPLACED}:
         if state.version is not state.packages[0]:
-            sent = _format_day(state.version)
+            sent = f"{state.version.decided_at.astimezone(VIETNAM_TIMEZONE):%d/%m/%Y %H:%M}"
             sentences.append(_VERSION.in_language(lang).format(sent))
         if state.due_on is not None:
             sentences.append(_DUE.in_language(lang).format(state.due_on))
     return sentences
+
+
+def describe_versions(state: DocumentState, lang: Lang) -> list[str]:
+    """Return a sentence if the sender has sent different attachments under one DocumentId."""
+    count = len(set(state.contents.values()))
+    text = _SENT_TWICE if count == 2 else _SENT_OFTEN
+    return [text.in_language(lang).format(count)] if count > 1 else []
+
+
+def describe_downloads(delivery: Delivery, lang: Lang) -> list[str]:
+    """Return a phrase if a system has downloaded a package more than once."""
+    count = f"{MAX_DOWNLOADS}+" if delivery.downloads == MAX_DOWNLOADS else delivery.downloads
+    return [_FETCH_COUNT.in_language(lang).format(count)] if delivery.downloads > 1 else []
 
 
 def describe_gaps(state: DocumentState, lang: Lang) -> list[str]:
@@ -180,6 +205,10 @@ def _iter_recipient_phrases(
         and any(map(is_update, (version, expected)))
     ):
         yield _OTHER_VERSION.in_language(lang)
+    texts = {state.contents[key] for key in confirmed if key in state.contents}
+    if len(texts) > 1:
+        yield _SEVERAL_VERSIONS.in_language(lang).format(len(texts))
+    yield from describe_downloads(max(recipient.deliveries, key=lambda d: d.downloads), lang)
     if recipient.status_code is not None:
         yield BUSINESS_STATUS_LABELS[recipient.status_code].in_language(lang)
     if recipient.is_wanted and recipient.due_on not in {None, state.due_on}:
@@ -197,13 +226,18 @@ def describe_request(request: RequestState, lang: Lang) -> str:
 
 def _describe_serialized_request(request: Mapping[str, Any], lang: Lang) -> str:
     kind = _UPDATE_RECALL if request["concerns_update"] else _REQUEST_LABELS[request["kind"]]
-    outcome = REQUEST_OUTCOME_LABELS[request["outcome"]].in_language(lang)
-    if request["outcome"] == ChangeOutcome.PENDING and not request.get("delivered", True):
-        outcome = _NOT_DELIVERED.in_language(lang)
+    outcome = _describe_answer(request, lang)
     suffix = _SENT_AGAIN.in_language(lang) if request["overridden"] else ""
     if request["kind"] == ChangeKind.REPLACE and request.get("withdrawn"):
         suffix = _WITHDRAWN.in_language(lang)
     return f"{kind.in_language(lang)}: {outcome}{suffix}"
+
+
+def _describe_answer(request: Mapping[str, Any], lang: Lang) -> str:
+    is_reached = request.get("confirmed", request.get("delivered", True))  # an older axis lacks it
+    if request["outcome"] == ChangeOutcome.PENDING and not is_reached:
+        return _NOT_DELIVERED.in_language(lang)
+    return REQUEST_OUTCOME_LABELS[request["outcome"]].in_language(lang)
 
 
 def describe_serialized_state(
@@ -224,22 +258,20 @@ def describe_serialized_state(
     return describe_withdrawal(DocumentOutcome(document["outcome"]), lang), lines
 
 
-def _list_answers(state: DocumentState) -> Counter[ChangeOutcome]:
+def _list_withdrawals(state: DocumentState) -> list[RequestState]:
+    """Return each recipient's last request among those that determine the document's outcome."""
     changes = {package.id for package in state.withdrawals}
-    return Counter(
-        requests[-1].outcome
+    return [
+        requests[-1]
         for recipient in state.recipients
         if (requests := [r for r in recipient.requests if r.package_id in changes])
-    )
+    ]
 
 
 def _count_answers(state: DocumentState, lang: Lang) -> str:
-    counts = _list_answers(state)
-    return ", ".join(
-        f"{counts[outcome]} {REQUEST_OUTCOME_LABELS[outcome].in_language(lang)}"
-        for outcome in ChangeOutcome
-        if counts[outcome]
-    )
+    requests = sorted(_list_withdrawals(state), key=lambda r: list(ChangeOutcome).index(r.outcome))
+    counts = Counter(_describe_answer(_serialize_request(request), lang) for request in requests)
+    return ", ".join(f"{count} {text}" for text, count in counts.items())
 
 
 def _name_change(change: Package) -> str:
@@ -285,5 +317,6 @@ def _serialize_request(request: RequestState) -> dict[str, Any]:
         "concerns_update": request.concerns_update,
         "overridden": request.is_overridden,
         "delivered": request.is_delivered,
+        "confirmed": request.awaited is None,
         "withdrawn": request.is_withdrawn,
     }
