@@ -33,6 +33,7 @@ from adapters.vxp.client import (
 from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
 from axis.delivery.causes import VXP_LINK_DOOR, LinkCause
+from axis.delivery.document import is_update
 from axis.delivery.link_outcomes import begin_upload
 from axis.delivery.national.reports import LinkReport
 from axis.delivery.national.uploads import RefusedParty, SentRow, UploadFailure
@@ -163,13 +164,14 @@ class VxpSender:
     def _record_failure(
         self, bundle: ForwardingBundle, failure: UploadFailure, now: datetime
     ) -> bool:
-        read, envelope = partial(self.bodies.read, bundle.digest), None
-        if failure.cause is LinkCause.REFUSED:
-            envelope = read_envelope(read, self.package_bytes)
-        named = envelope.addresses if envelope else ()
+        named = self._read_addressees(bundle) if failure.cause is LinkCause.REFUSED else ()
         return vxp_sending.record_upload_failure(
             self.engine, self.sealer, self.system_id, bundle, failure, named, now
         )
+
+    def _read_addressees(self, bundle: ForwardingBundle) -> Sequence[str]:
+        envelope = read_envelope(partial(self.bodies.read, bundle.digest), self.package_bytes)
+        return envelope.addresses if envelope else ()
 
     async def _send(
         self,
@@ -197,6 +199,9 @@ class VxpSender:
         if record is None or doc_id is None:
             with SpooledTemporaryFile(SPOOLED_BYTES) as file:
                 digest, meaning = await asyncio.to_thread(self._write_file, item, file)
+                named: Sequence[str] = ()
+                if is_update(package):
+                    named = await asyncio.to_thread(self._read_addressees, bundle)
                 # A crash from here on leaves the attempt uncertain, like a lost response.
                 attempt, is_partial = await asyncio.to_thread(
                     vxp_sending.begin_attempt,
@@ -208,6 +213,7 @@ class VxpSender:
                     now=self.clock(),
                     meaning=meaning,
                     is_forgotten=item.may_have_forgotten_copy(rows),
+                    named=named,
                 )
                 to = [d.address for d in outgoing.bundle.deliveries] if is_partial else []
                 to = to if sum(map(len, to)) <= _MAX_TO_LENGTH else []

@@ -16,8 +16,9 @@ OVERTAKEN_DOUBT: Final = "possibly-overtaken"
 NEW_FILE_DOUBT: Final = "possible-new-file"
 LATE_PACKAGE_DOUBT: Final = "earlier-package-late"
 UNKNOWN_HISTORY_DOUBT: Final = "earlier-history-unknown"
-#: The values of a delivery's doubt that say nothing about its own copies.
-NO_COPY_DOUBTS: Final = frozenset({None, LATE_PACKAGE_DOUBT, UNKNOWN_HISTORY_DOUBT})
+UNNAMED_DOUBT: Final = "not-named"
+#: The values of a delivery's doubt that say nothing about further or late copies of it.
+NO_COPY_DOUBTS: Final = frozenset({None, LATE_PACKAGE_DOUBT, UNKNOWN_HISTORY_DOUBT, UNNAMED_DOUBT})
 
 DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
     DUPLICATE_CAUSE: BilingualText(
@@ -43,6 +44,11 @@ DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
     UNKNOWN_HISTORY_DOUBT: BilingualText(
         en="first sent through the national axis; check which version this office has",
         vi="trước đó được gửi qua Trục quốc gia; hãy kiểm tra nơi nhận đang có phiên bản nào",
+    ),
+    UNNAMED_DOUBT: BilingualText(
+        en="the update does not address this office, so the national axis may not pass it on",
+        vi="văn bản cập nhật không ghi cơ quan này ở nơi nhận nên Trục quốc gia có thể không "
+        "chuyển đến",
     ),
     NEW_FILE_DOUBT: BilingualText(
         en="taken for the file that the office has given back; send a correction as a new file",

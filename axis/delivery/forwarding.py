@@ -104,9 +104,15 @@ def list_blocked_deliveries(
 
 
 def _list_sent_after_recall(documents: DocumentSet, ready: Collection[UUID]) -> Iterator[UUID]:
-    """Yield the deliveries that the peer would recall if they overtook an earlier recall."""
+    """Yield the deliveries that the peer would recall if they overtook an earlier withdrawal."""
+    withdrawals = defaultdict[UUID, set[UUID]](set)  # by target; these include statuses 13
+    for request in documents.iter_requests():
+        if request.kind in STOPPING_CHANGE_KINDS:
+            withdrawals[request.target_package_id].add(request.package_id)
     for document in documents.documents.values():
-        for recall in list_recalls(documents, document):
+        keys = {key for target in document.package_ids for key in withdrawals[target]}
+        keys.update(recall.id for recall in list_recalls(documents, document))
+        for recall in map(documents.packages.__getitem__, keys):
             offices = {d.office_id for d in documents.list_deliveries([recall]) if d.id in ready}
             packages = documents.list_packages(document)
             later = (package for package in packages if package.received_at > recall.received_at)

@@ -98,7 +98,8 @@ def _compute_poll_interval(
 ) -> timedelta | None:
     """Return when to ask again. The report about a document may be corrected later."""
     if delivery.state in OPEN_STATES:
-        return min(age, _MAX_POLL_INTERVAL)
+        # A recipient that the list lacks counts as missed from LISTING_DELAY on.
+        return min(age, LISTING_DELAY - age if age < LISTING_DELAY else _MAX_POLL_INTERVAL)
     may_change = delivery.held_reason in {*FAILED_LINK_CAUSES, "given-up", "by-operator"} or (
         is_only_reported(delivery) and package.status_code is None
     )

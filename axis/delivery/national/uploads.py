@@ -16,7 +16,7 @@ from uuid import UUID
 from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
 from axis.delivery.document import is_update
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT
+from axis.delivery.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT, UNNAMED_DOUBT
 from axis.delivery.link_outcomes import (
     record_failed_upload,
     record_link_failure,
@@ -152,11 +152,13 @@ def plan_upload(
     *,
     is_forgotten: bool,
     is_restored: bool,
+    named: Sequence[str] = (),
 ) -> UploadPlan:
     """Plan an upload for some deliveries, with every copy that it may cause besides those.
 
     With ``is_restored``, the package may be older than a restore, which may have lost its recall.
-    With ``is_forgotten``, that restore may also have lost an upload of it.
+    With ``is_forgotten``, that restore may also have lost an upload of it. ``named`` has the
+    addressees of an update, whose list of receivers may concern further offices.
     """
     is_repeated = is_forgotten or (last is not None and last.may_have_copy)
     # The copies that were recorded for a refused attempt have not been made yet.
@@ -173,6 +175,10 @@ def plan_upload(
     if is_restored:
         plain = (d.id for d in outside if d.id in wanted and d.doubt in NO_COPY_DOUBTS)
         doubts = dict.fromkeys(plain, OVERTAKEN_DOUBT) | doubts
+    if named:
+        unnamed = set(wanted) - routes.select_ids(named)
+        plain = (d.id for d in outside if d.id in unnamed and d.doubt is None)
+        doubts = dict.fromkeys(plain, UNNAMED_DOUBT) | doubts
     return UploadPlan(
         duplicates=(last.duplicates if last else 0) + (is_repeated and not is_noted),
         doubts=doubts,

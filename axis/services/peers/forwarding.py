@@ -34,7 +34,6 @@ from axis.delivery.forwarding import (
     recall_forwarded_delivery,
 )
 from axis.delivery.states import OPEN_STATES, DeliveryEvent
-from axis.delivery.status_rules import ChangeKind
 from axis.delivery.values import Delivery, Package
 from axis.directory.moves import is_outside_office
 from axis.errors import AxisError
@@ -144,11 +143,7 @@ def load_forwarded_documents(
 ) -> DocumentSet:
     """Load, without locks, all packages that have a place in the order of the given ones."""
     scope = LoadScope(depth=LoadDepth.RECIPIENTS, is_locked=False)
-    documents = load_documents(connection, sealer, ids, scope)
-    take_backs = {r.package_id for r in documents.iter_requests() if r.kind is ChangeKind.TAKE_BACK}
-    if take_backs - ids:  # a postponed status 13 also has a place in its document's order
-        documents = load_documents(connection, sealer, ids | take_backs, scope)
-    return documents
+    return load_documents(connection, sealer, ids, scope)
 
 
 def _build_bundles(

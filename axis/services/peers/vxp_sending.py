@@ -195,6 +195,7 @@ def begin_attempt(
     now: datetime,
     meaning: bytes | None = None,
     is_forgotten: bool = False,
+    named: Sequence[str] = (),
 ) -> tuple[SendRecord, bool]:
     """Record an attempt before its request, with every copy that it may cause besides those wanted.
 
@@ -214,7 +215,13 @@ def begin_attempt(
             and (package.received_at <= period.until or package.id in period.repairs)
         )
         plan = plan_upload(
-            routes, wanted, system_id, last, is_forgotten=is_forgotten, is_restored=is_restored
+            routes,
+            wanted,
+            system_id,
+            last,
+            is_forgotten=is_forgotten,
+            is_restored=is_restored,
+            named=named,
         )
         record = SendRecord(
             package_id=package_id,

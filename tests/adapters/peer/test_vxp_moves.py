@@ -7,12 +7,15 @@ import json
 import random
 from collections import Counter
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 from xml.etree import ElementTree as ET
 
 import pytest
 from msgspec import structs
 
 from adapters.peer.process import LinkDirection
+from axis.delivery.national import reports
+from axis.delivery.states import DeliveryState
 from axis.envelope.values import (
     BusinessInfo,
     BusinessType,
@@ -393,6 +396,24 @@ async def test_the_sender_is_told_if_an_update_does_not_reach_a_listed_office(sc
         assert (read_sent_row(province, sent, G17)["receiveStatus"] == "fail") == is_missed
     stuck = {(row["to"], row["owner"]) for row in await province.read_rows("stuck")}
     assert stuck == ({(G17, "sender")} if is_missed else set())
+    doubts = province.query("select address, doubt from delivery where doubt is not null")
+    assert (G17, "not-named") in doubts  # the sender reads this even without a sent list
+
+
+@pytest.mark.parametrize("seconds", [1, 16, 29])
+def test_the_sent_list_is_read_as_soon_as_it_can_show_a_missed_office(seconds):
+    age, waiting = timedelta(seconds=seconds), SimpleNamespace(state=DeliveryState.FETCHED)
+    assert age < age + reports._compute_poll_interval(waiting, None, age) <= reports.LISTING_DELAY
+
+
+async def test_the_trace_of_a_letter_from_before_the_move_finds_its_recall(scene):
+    scene.move(H41, here=False)
+    scene.nation.post(package(letter := document(1, sender=H41, to=(G22,))))
+    scene.move(H41, here=True)
+    sent = await scene.send(recall(letter, (G22,)), H41)
+    await scene.settle(1)
+    for name in (letter.document_id, letter.code.sign):
+        assert sent.sign in (await scene.province.call("trace", name)).stdout
 
 
 async def test_an_office_that_is_added_to_a_letter_from_before_the_move_is_reported(scene):
