@@ -13,7 +13,8 @@ _NOUNS: Final = (
     "codes|columns|communes|connections|days|deliveries|differences|documents|downloads|entries|"
     "errors|files|hours|inconsistencies|items|ledgers|levels|lines|messages|minutes|notifications|"
     "offices|packages|provinces|recipients|records|replicas|rows|rules|seconds|signatures|subjects|"
-    "steps|successors|systems|times|events|faults|relationships|sequences|states|values"
+    "steps|successors|systems|times|events|faults|relationships|sequences|states|values|"
+    "histories"
 )
 _VERBS: Final = {"are": "is", "do": "does", "have": "has", "were": "was"}
 _FIELD: Final = r"\{\w+\}|%[ds]"

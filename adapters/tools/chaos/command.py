@@ -171,7 +171,7 @@ def model(
     "event_set",
     default="all",
     show_default=True,
-    type=click.Choice(("all", "recalls", "versions", "routes", "link")),
+    type=click.Choice(("all", "traffic", "recalls", "versions", "routes", "link")),
     help="Set of events. A smaller set allows a greater depth.",
 )
 @click.option(
@@ -181,33 +181,65 @@ def model(
     type=click.IntRange(min=1),
     help="Number of events after the letter is sent.",
 )
+@click.option(
+    "--count",
+    type=click.IntRange(min=1),
+    help="Run this many random histories of --depth events instead of all histories.",
+)
+@click.option(
+    "--seed",
+    type=int,
+    help="Seed of the first random history. Each further one has the next seed. By default, a new "
+    "seed is chosen.",
+)
 @click.pass_context
-def search(context: click.Context, event_set: str, depth: int) -> None:
-    """Check the delivery invariants in every short history of a document.
+def search(
+    context: click.Context, event_set: str, depth: int, count: int | None, seed: int | None
+) -> None:
+    """Check the delivery invariants in every short history of a document, or in random long ones.
 
-    The delivery rules run in memory, so no server is needed. The command prints the shortest
-    histories that break an invariant, and exits with code 1 if there are any.
+    The delivery rules run in memory, so no server is needed. The command prints a minimal history
+    for each broken invariant, and exits with code 1 if there are any.
 
     \b
     Examples:
       axis chaos search
       axis chaos search --events recalls --depth 7
+      axis chaos search --events traffic --depth 20 --count 1000 --seed 0
     """
+    import secrets
+
     from adapters.tools.chaos.model.vxp.search import explore_link
     from adapters.tools.chaos.search.explore import EVENT_SETS, SearchResult, explore_histories
+    from adapters.tools.chaos.search.walks import walk_history
 
     def report(level: int, found: SearchResult) -> None:
         print_message(
             "checked {states} states up to depth {depth}", states=found.states, depth=level
         )
 
+    if count is None and seed is None:
+        if event_set == "link":
+            report(depth, result := explore_link(depth))
+        else:
+            result = explore_histories(EVENT_SETS[event_set], depth, report=report)
+        for counterexample in result.counterexamples:
+            print_json_object(counterexample._asdict())
+        context.exit(1 if result.counterexamples else 0)
     if event_set == "link":
-        report(depth, result := explore_link(depth))
-    else:
-        result = explore_histories(EVENT_SETS[event_set], depth, report=report)
-    for counterexample in result.counterexamples:
-        print_json_object(counterexample._asdict())
-    context.exit(1 if result.counterexamples else 0)
+        raise click.UsageError(translate("use axis chaos model for random histories of the link"))
+    first, failures = secrets.randbelow(1 << 32) if seed is None else seed, 0
+    for own in range(first, first + (count or 1)):
+        if failure := walk_history(EVENT_SETS[event_set], depth, own):
+            failures += 1
+            print_json_object(failure._asdict() | {"seed": own})
+    print_message(
+        "{failures} of {count} random histories break an invariant; the first seed was {seed}",
+        failures=failures,
+        count=count or 1,
+        seed=str(first),
+    )
+    context.exit(1 if failures else 0)
 
 
 @click.command

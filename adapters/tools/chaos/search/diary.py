@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from itertools import pairwise
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from adapters.tools.chaos.search.papers import FILES, PAPERS, UPDATES
+from adapters.tools.chaos.search.intent import Intent
+from adapters.tools.chaos.search.papers import NAMESAKES, PAPERS
 
 
 class Copy(NamedTuple):
@@ -19,13 +19,9 @@ class Copy(NamedTuple):
 
 
 @dataclass
-class Diary:
+class Diary(Intent):
     """The records of the people in one history. Offices and addresses are the letters A to C."""
 
-    sent: dict[str, str] = field(default_factory=dict)  #: the addressees of each paper, in order
-    wishes: dict[str, bool] = field(default_factory=dict)  #: by address, the sender's last decision
-    #: the updates that were recalled on their own; None once a resubmission has left that open
-    recalled: frozenset[str] | None = frozenset()
     successor: str = "A"  #: the office to which the address A leads
     copies: tuple[Copy, ...] = ()  #: those that were not given back, in the order of downloading
     seen: frozenset[tuple[str, str]] = frozenset()  #: each office and paper ever downloaded
@@ -37,7 +33,8 @@ class Diary:
     acts: tuple[str, ...] = ()  #: what the operator has done
 
     def __copy__(self) -> Diary:
-        return replace(self, sent=dict(self.sent), wishes=dict(self.wishes), said=dict(self.said))
+        tables: dict[str, Any] = {k: dict(v) for k, v in vars(self).items() if isinstance(v, dict)}
+        return replace(self, **tables)
 
     def lead(self, address: str) -> str:
         """Return the office to which an address leads."""
@@ -51,9 +48,20 @@ class Diary:
         """Return the sender's addresses that lead to an office."""
         return {address for address in self.wishes if self.lead(address) == office}
 
+    def list_wanted(self, office: str) -> set[str]:
+        """Return those of an office's addresses that are to have the document."""
+        return {address for address in self.list_addresses(office) if self.wishes[address]}
+
+    def is_due(self, office: str, paper: str) -> bool:
+        """Return whether the sender wants an office to have the text of a paper."""
+        meant = [name for address in self.list_wanted(office) for name in self.meant[address]]
+        meant += [name for address, name in self.repeated if address in self.list_wanted(office)]
+        is_meant = any(PAPERS[name].text == PAPERS[paper].text for name in meant)
+        return is_meant and paper not in (self.recalled or ())
+
     def is_wanted(self, office: str) -> bool:
         """Return whether the sender wants an office to have the document."""
-        return any(self.wishes[address] for address in self.list_addresses(office))
+        return bool(self.list_wanted(office))
 
     def list_copies(self, office: str) -> list[Copy]:
         """Return what an office has, including the files of an office that it has succeeded."""
@@ -62,6 +70,10 @@ class Diary:
     def list_stored(self, office: str) -> list[str]:
         """Return the papers that an office has stored, in the order of downloading."""
         return [copy.paper for copy in self.list_copies(office) if copy.is_stored]
+
+    def has_letter(self, office: str) -> bool:
+        """Return whether an office has stored a text that has the letter's DocumentId."""
+        return any(PAPERS[name].text for name in self.list_stored(office) if name in NAMESAKES)
 
     def has_seen(self, office: str, paper: str) -> bool:
         """Return whether an office or its predecessor has ever downloaded a paper."""
@@ -84,16 +96,6 @@ class Diary:
         is_kept = any(self.wishes[address] for address in addresses - named)
         return bool(addresses & named) and not is_kept and (office, paper) not in self.partial
 
-    def list_decisive(self) -> list[str]:
-        """Return the papers that decide the text and the due date, oldest first.
-
-        A regenerated file that repeats the previous file says nothing new.
-        """
-        files = [name for name in self.sent if name in FILES]
-        copies = {b for a, b in pairwise(files) if PAPERS[a] == PAPERS[b]}
-        parts = (name for name in self.sent if name in FILES | UPDATES)
-        return [name for name in parts if name not in copies and name not in (self.recalled or ())]
-
     def give_back(self, office: str, papers: set[str], count: int | None = None) -> None:
         """Note that an office no longer has some papers, among its first ``count`` copies."""
         gone = {copy for copy in self.list_copies(office)[:count] if copy.paper in papers}
@@ -102,6 +104,8 @@ class Diary:
     def get_key(self) -> object:
         """Return a value that is equal for diaries that have the same future."""
         copies = sorted(self.copies, key=lambda copy: self.lead(copy.office))
-        sets = map(sorted, (self.seen, self.doubtful, self.partial, self.said.items()))
+        sets = map(
+            sorted, (self.seen, self.doubtful, self.partial, self.repeated, self.said.items())
+        )
         recalled = self.recalled and sorted(self.recalled)
-        return self.sent, sorted(self.wishes.items()), recalled, copies, *sets, self.acts
+        return self.sent, sorted(self.decisions.items()), recalled, copies, *sets, self.acts

@@ -11,13 +11,26 @@ from typing import Final, NamedTuple
 from adapters.tools.chaos.search.histories import EVENTS, History
 from adapters.tools.chaos.search.memory import MemoryAxis
 from adapters.tools.chaos.search.oracle import BrokenInvariantError
-from adapters.tools.chaos.search.papers import LETTER
+from adapters.tools.chaos.search.papers import LETTER, PAPERS
 from adapters.tools.chaos.search.scene import ImpossibleEventError
 from axis.errors import AxisError
 
+#: The events that only systems with one DocumentId for a letter and its changes cause.
+_NAMESAKE_EVENTS: Final = (
+    *(name for name, paper in PAPERS.items() if paper.to),
+    *("group letter", "A gives it back", "A keeps it", "delay take back A", "delay correct for A"),
+)
+
 #: The sets of events that can be searched. The smaller ones allow a greater depth.
 EVENT_SETS: Final[Mapping[str, Sequence[str]]] = {
-    "all": [name for name in EVENTS if name != LETTER],
+    "all": [n for n in EVENTS if n.removeprefix("resend ") not in _NAMESAKE_EVENTS and n != LETTER],
+    "traffic": (
+        *_NAMESAKE_EVENTS,
+        *("take back A", "replace", "resend letter", "resend take back A", "resend correct for A"),
+        *("A takes", "B takes", "C takes", "A fetches", "A refuses"),
+        *("A returns", "A registers", "A finishes", "A agrees"),
+        *("park", "expire", "new vendor", "merge A into C", "revoke"),
+    ),
     "recalls": (
         *("recall A", "take back A", "remove A", "add A", "resend letter", "resend recall A"),
         *("A takes", "B takes", "A agrees", "A declines"),

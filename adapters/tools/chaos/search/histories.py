@@ -208,24 +208,26 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
                 for address in recipient.addresses
             ),
         ]
-        notes = self.diary.get_key(), self.is_urgent, bool(self._delayed), rank(*self._times)
-        state = sorted(map(repr, facts)), sorted(number(*documents.purged), key=repr), notes
+        notes = self.diary.get_key(), self.is_urgent, self.uses_group, bool(self._delayed)
+        purged = sorted(number(*documents.purged), key=repr)
+        state = sorted(map(repr, facts)), purged, notes, rank(*self._times)
         return blake2b(repr(state).encode(), digest_size=16).digest()
 
 
 _FETCH, _CONFIRM = DeliveryEvent.FETCH, DeliveryEvent.CONFIRM
 
 #: The ways in which a history can start. Without one of the others, the first is implied.
-OPENINGS: Final = (LETTER, "urgent letter", "delay letter", "letter after recall")
+OPENINGS: Final = (LETTER, "urgent letter", "group letter", "delay letter", "letter after recall")
 
 #: All events by name.
 EVENTS: Final[Mapping[str, Callable[[History], bool]]] = {
     **{name: partial(History.send, name=name) for name in PAPERS},
     "urgent letter": partial(History.send, name=LETTER, is_urgent=True),
+    "group letter": History.send_to_group,
     "letter after recall": History.send_after_recall,
     **{
         f"delay {name}": partial(History.send, name=name, is_delayed=True)
-        for name in (LETTER, "revise", "recall A", "remove A")
+        for name in (LETTER, "revise", "recall A", "remove A", "take back A", "correct for A")
     },
     **{f"resend {name}": partial(History.resend, name=name) for name in PAPERS},
     "repair": History.repair,
@@ -238,6 +240,8 @@ EVENTS: Final[Mapping[str, Callable[[History], bool]]] = {
     "A finishes": partial(History.report, code="06"),
     "A agrees": partial(History.answer, code="15"),
     "A agrees about the letter": partial(History.answer, code="15", names_letter=True),
+    "A gives it back": partial(History.answer, code="15", skips_updates=True),
+    "A keeps it": partial(History.answer, code="16", skips_updates=True),
     "A declines": partial(History.answer, code="16"),
     **{
         action.value.replace("-", " "): partial(History.intervene, action=action)

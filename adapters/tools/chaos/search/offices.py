@@ -8,6 +8,7 @@ from adapters.tools.chaos.search.oracle import require
 from adapters.tools.chaos.search.papers import (
     FILES,
     LETTER,
+    NAMESAKES,
     PAPERS,
     UPDATES,
     inspect_status,
@@ -70,10 +71,7 @@ class OfficeEvents(Scene):
         """Let A report its progress with the letter."""
         diary, office = self.diary, self.diary.lead("A")
         previous = {"06": "03"}.get(code)
-        if (
-            FILES.isdisjoint(diary.list_stored(office))
-            or diary.get_word(office, LETTER) != previous
-        ):
+        if not diary.has_letter(office) or diary.get_word(office, LETTER) != previous:
             return False
         if code == "02" and diary.is_doubtful(office, LETTER) and "revoke" in diary.acts:
             return False  # its former successor may have registered the letter for it
@@ -82,13 +80,19 @@ class OfficeEvents(Scene):
             self._return_letter(office)
         return True
 
-    def answer(self, code: str, *, names_letter: bool = False) -> bool:
-        """Let A answer the oldest change that it has stored and not answered."""
+    def answer(self, code: str, *, names_letter: bool = False, skips_updates: bool = False) -> bool:
+        """Let A answer the oldest change that it has stored and not answered.
+
+        With ``skips_updates``, its system answers only withdrawals, and merely labels updates.
+        """
         diary, office = self.diary, self.diary.lead("A")
         copies = [copy.paper for copy in diary.list_copies(office)]
-        changes = {p: None for p in copies if p not in FILES and not diary.get_word(office, p)}
+        changes = [p for p in dict.fromkeys(copies) if p not in FILES]
+        changes = [p for p in changes if not diary.get_word(office, p)]
+        if skips_updates:
+            changes = [p for p in changes if "A" in PAPERS[p].withdraws]
         about = next((paper for paper in changes if paper in diary.list_stored(office)), None)
-        names_letter |= about == "take back A"
+        names_letter |= about in NAMESAKES
         if about is None or (names_letter and len(changes) > 1):
             return False
         if not self._submit_status(office, code, about, LETTER if names_letter else about):

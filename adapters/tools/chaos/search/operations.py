@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from datetime import timedelta
 from functools import partial
 from hashlib import sha256
 from typing import Final
 
+from adapters.tools.chaos.search.diary import Copy
 from adapters.tools.chaos.search.papers import (
     CODES,
     LETTER,
@@ -48,6 +50,8 @@ class OperatorEvents(Scene):
         request = ActionRequest(act=action, who="operator", why="search", to=to)
         if not (rows and self.axis.intervene(request, [d.id for d in rows], self.now)):
             return False
+        if action is OperatorAction.GIVE_UP:
+            self._forget_downloads([self._describe(rows[0])])
         name = action.value.replace("-", " ")
         if action in {OperatorAction.REDIRECT, OperatorAction.GIVE_UP} and name not in diary.acts:
             diary.acts, diary.successor = (
@@ -55,6 +59,11 @@ class OperatorEvents(Scene):
                 "C" if is_redirection else diary.successor,
             )
         return True
+
+    def _forget_downloads(self, ended: Collection[Copy]) -> None:
+        """Note that a download ends with its delivery, unless the system has stored it."""
+        kept = (copy for copy in self.diary.copies if copy.is_stored or copy not in ended)
+        self.diary.copies = tuple(kept)
 
     def change_queue(self, *, is_working: bool) -> bool:
         """Let the queue of A's first system reject the first notice, or accept notices again."""
@@ -83,13 +92,14 @@ class OperatorEvents(Scene):
         def wait() -> None:
             self.now += _LIFETIME
             self.axis.expire(self.now)
+            self._forget_downloads(self.diary.copies)
 
         is_waiting = any(d.state not in FINAL_STATES for d in self.axis.list_deliveries())
         return is_waiting and self._act("expire", wait)
 
     def reform(self, successors: str) -> bool:
         """Merge A into an office, or divide it. The first successor receives its documents."""
-        if self._reform or "redirect" in self.diary.acts:
+        if self._reform or self.uses_group or "redirect" in self.diary.acts:
             return False
         codes = [CODES[label] for label in successors]
         act = OfficeReorganisation(

@@ -9,7 +9,7 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from adapters.tools.chaos.search.diary import Copy, Diary
-from adapters.tools.chaos.search.papers import FILES, LETTER, PAPERS, WITHDRAWALS
+from adapters.tools.chaos.search.papers import LETTER, PAPERS, WITHDRAWALS
 
 
 class BrokenInvariantError(Exception):
@@ -54,8 +54,8 @@ def check_download(diary: Diary, copy: Copy) -> None:
         return  # a holder learns of its removal
     require(diary.list_addresses(office), "right-office", "no address leads to the office")
     is_notice = not diary.list_addresses(office).isdisjoint(paper.withdraws)
-    is_withdrawn = not diary.is_wanted(office) or copy.paper in (diary.recalled or ())
-    require(is_notice or not is_withdrawn, "recall-stops", "a withdrawn text is handed over")
+    is_due = is_notice or diary.is_due(office, copy.paper)
+    require(is_due, "recall-stops", "a withdrawn text is handed over")
 
 
 def check_new_listing(diary: Diary, copy: Copy, ahead: Collection[str], *, is_asked: bool) -> None:
@@ -74,7 +74,8 @@ def check_document(diary: Diary, version: str, due_month: int | None) -> None:
     if diary.recalled is not None and "give up" not in diary.acts:
         text, month = _summarize(diary.list_decisive())
         require(PAPERS[version].text == text, "true-intent", "another text is shown as in force")
-        require(due_month == month, "true-intent", "another due date is shown as in force")
+        is_right = due_month == month or diary.is_due_date_open
+        require(is_right, "true-intent", "another due date is shown as in force")
 
 
 def check_office(diary: Diary, office: str, shown: ShownOffice) -> None:
@@ -112,12 +113,13 @@ def _summarize(papers: Sequence[str]) -> tuple[str | None, int | None]:
 
 def _check_arrival(diary: Diary, office: str, shown: ShownOffice) -> None:
     stored = [name for name in diary.list_stored(office) if name not in (diary.recalled or ())]
+    stored = [name for name in stored if not PAPERS[name].text or diary.is_due(office, name)]
     text, month = _summarize(stored)
     failed_texts = {PAPERS[name].text for name in shown.failed}
     require(text or any(failed_texts), "arrival", "the office has no text, and nothing has failed")
     if diary.recalled is None:
         return
-    due_text, due_month = _summarize(diary.list_decisive())
+    due_text, due_month = _summarize(diary.list_decisive(diary.list_wanted(office)))
     if due_text not in failed_texts:
         has_text = due_text in {PAPERS[name].text for name in stored}
         require(has_text, "arrival", "the text in force is missing")
@@ -125,7 +127,7 @@ def _check_arrival(diary: Diary, office: str, shown: ShownOffice) -> None:
     is_returned = diary.is_doubtful(office, LETTER)
     if (
         text
-        and not is_returned
+        and not (is_returned or diary.is_due_date_open)
         and due_month not in {PAPERS[name].due_month for name in shown.failed}
     ):
         has_date = due_month in {PAPERS[name].due_month for name in stored}
@@ -183,6 +185,8 @@ def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
             require(is_told, "able-to-act", "the office is asked, but was never told")
             is_open = (office, paper) not in diary.said or paper in shown.failed
             require(is_open, "true-answers", "an answer is lost")
+            has_returned = diary.get_word(office, LETTER) == "02" and not diary.has_letter(office)
+            require(not has_returned, "able-to-act", "the office is asked about what it returned")
         elif outcome in {"agreed", "refused"}:
             # One answer settles several requests to give back the whole document.
             same = [
@@ -193,10 +197,9 @@ def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
             is_said = code in words or diary.is_doubtful(office, paper)
             require(is_said, "true-answers", f"shown as {outcome}, which the office did not say")
     word = diary.get_word(office, LETTER)
-    has_file = not FILES.isdisjoint(diary.list_stored(office))
     if (
         word in {"03", "06"}
-        and has_file
+        and diary.has_letter(office)
         and "15" not in diary.said.values()
         and not diary.is_doubtful(office)
     ):

@@ -30,6 +30,8 @@ from axis.workers.relay.inspectors import PackageInspectors
 #: The sender, the letter's two addressees, and a third office.
 CODES: Final = {"S": "H71", "A": "H72", "B": "H73", "C": "H74"}
 LETTER: Final = "letter"
+#: The address of a group that consists of A and B.
+GROUP: Final = "communes"
 
 
 class Paper(NamedTuple):
@@ -42,6 +44,8 @@ class Paper(NamedTuple):
     withdraws: str = ""
     about: str = LETTER
     is_urgent: bool = False
+    #: its addressees, if the clerk does not choose them. It then has the letter's DocumentId.
+    to: str = ""
 
 
 PAPERS: Final = {
@@ -60,18 +64,31 @@ PAPERS: Final = {
     "recall revision": Paper(BusinessType.RECALL, about="revise"),
     "take back A": Paper(None, withdraws="A"),
     "replace": Paper(BusinessType.REPLACE),
+    # Some eOffice systems keep one DocumentId, and mark each further sending as an update.
+    "correct for A": Paper(BusinessType.UPDATE, "corrected", 9, gives="A", to="A"),
+    "correct for both": Paper(BusinessType.UPDATE, "corrected again", 10, gives="AB", to="AB"),
+    "correct without date": Paper(BusinessType.UPDATE, "undated", gives="AB", to="AB"),
+    "send on to C": Paper(BusinessType.UPDATE, "sent on", 9, gives="C", to="C"),
+    "swap A for C": Paper(BusinessType.UPDATE, gives="C", withdraws="A", to="BC"),
+    "reissue": Paper(BusinessType.NEW, "reissued", gives="AB", to="AB"),
+    "cancel for A": Paper(BusinessType.RECALL, withdraws="A", to="A"),
+    "cancel for both": Paper(BusinessType.RECALL, withdraws="AB", to="AB"),
+    "take back A again": Paper(None, withdraws="A", to="A"),
+    "take back B": Paper(None, withdraws="B", to="B"),
 }
 #: The files of the original.
 FILES: Final = frozenset(name for name, paper in PAPERS.items() if paper.kind is BusinessType.NEW)
 UPDATES: Final = frozenset(n for n, paper in PAPERS.items() if paper.kind is BusinessType.UPDATE)
 WITHDRAWALS: Final = frozenset(n for n, p in PAPERS.items() if p.withdraws or p.about != LETTER)
+#: The papers that an office can name only by the letter's DocumentId.
+NAMESAKES: Final = FILES | {n for n, paper in PAPERS.items() if paper.to or paper.kind is None}
 
 _INSPECTORS: Final = PackageInspectors(processes=0, limits=PackageLimits(), second_opinion=False)
 
 
 @cache
 def inspect_paper(name: str, addressees: str, *, is_urgent: bool = False) -> PackageInspection:
-    """Return one of the sender's packages as the relay reads it."""
+    """Return one of the sender's packages as the relay reads it. The addressee G is the group."""
     paper = PAPERS[name]
     if paper.kind is None:
         return inspect_status("13", LETTER, "S", addressees)
@@ -105,19 +122,22 @@ def _build_envelope(name: str, addressees: str, priority: int = 0) -> DocumentEn
     if paper.kind is not None and name not in FILES:
         target = _build_envelope(paper.about, "A").document_id
         listed = paper.gives + paper.withdraws if name in UPDATES else ""
-        kind = ReceiverType.ADDED if paper.gives else ReceiverType.REMOVED
         receivers = (
-            ReceiverChange(organ_id=OrganId(CODES[key]), receiver_type=kind) for key in listed
+            ReceiverChange(
+                organ_id=OrganId(CODES[key]),
+                receiver_type=ReceiverType.ADDED if key in paper.gives else ReceiverType.REMOVED,
+            )
+            for key in ("" if paper.to and paper.text else listed)
         )
         business = BusinessInfo(doc_type=paper.kind, document_id=target, receivers=tuple(receivers))
         if paper.kind is BusinessType.REPLACE:
             replaced = (ReplacementInfo(document_id=target),)
             business = BusinessInfo(doc_type=paper.kind, replacements=replaced)
-    subject = LETTER if name in FILES else name
+    subject = LETTER if name in NAMESAKES else name
     return build_document_envelope(
         list(PAPERS).index(subject) + 1,
         CODES["S"],
-        [CODES[key] for key in addressees],
+        [CODES.get(key, GROUP) for key in addressees],
         subject=subject,
         priority=priority,
         business=business,

@@ -12,6 +12,7 @@ from adapters.tools.chaos.search.diary import Copy, Diary
 from adapters.tools.chaos.search.memory import MemoryAxis
 from adapters.tools.chaos.search.papers import (
     CODES,
+    GROUP,
     PAPERS,
 )
 from axis.broker.notices import IntakeNotice
@@ -22,8 +23,9 @@ from axis.delivery.restores import REPAIR_ROUTED_AT
 from axis.delivery.values import Delivery
 from axis.directory import systems
 from axis.directory.change import DirectoryChange
+from axis.directory.groups import OfficeGroups
 from axis.directory.importing import plan_office_import
-from axis.directory.values import ReceiveMethod
+from axis.directory.values import MAX_TIMESTAMP, GroupFact, MemberFact, ReceiveMethod
 from axis.envelope.limits import PackageLimits
 from axis.services.packages.validation import ReferenceData, validate_package
 from axis.trust.inspection.inspect import PackageInspection
@@ -55,7 +57,9 @@ class Scene:
     def __init__(self, axis: MemoryAxis) -> None:
         self.axis, self.diary, self.now = axis, Diary(), START
         self.is_urgent = False  #: whether the letter is urgent
+        self.uses_group = False  #: whether the sender addresses A and B together as a group
         self._delayed: tuple[str, datetime] | None = None  #: a paper that awaits its validation
+        self._inherited: frozenset[str] = frozenset()  #: papers that only a former system has sent
         self._reform: DirectoryChange | None = None
         self._times: tuple[datetime, ...] = ()  #: of the operator's acts
         self._listed: Mapping[tuple[UUID, str], datetime] = {}  #: by delivery and system
@@ -64,6 +68,12 @@ class Scene:
         axis.change_directory(plan.change, "import", START)
         self._office_ids = {key: self._find_office(code) for key, code in CODES.items()}
         self._offices = {office_id: key for key, office_id in self._office_ids.items()}
+        self._groups = OfficeGroups(
+            groups=[GroupFact(GROUP, GROUP, "", 0, MAX_TIMESTAMP)],
+            members=[
+                MemberFact(self._office_ids[key], GROUP, True, 0, MAX_TIMESTAMP) for key in "AB"
+            ],
+        )
         for label in CODES:
             self._connect(f"system-{label.lower()}", label)
 
@@ -89,7 +99,9 @@ class Scene:
             routed_at=REPAIR_ROUTED_AT if is_repair else None,
         )
         registry: Any = _AnySigner()
-        reference = ReferenceData(directory=directory, registry=registry, limits=PackageLimits())
+        reference = ReferenceData(
+            directory=directory, registry=registry, limits=PackageLimits(), groups=self._groups
+        )
         validated = validate_package(notice, inspection, reference, now=self.now)
         return (
             validated.refusal.code if validated.refusal else self.axis.submit(validated, self.now)

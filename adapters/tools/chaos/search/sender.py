@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from datetime import datetime, timedelta
 from functools import partial
 
+from adapters.tools.chaos.search.intent import Decision
 from adapters.tools.chaos.search.oracle import require
 from adapters.tools.chaos.search.papers import (
-    CODES,
     FILES,
     LETTER,
     PAPERS,
@@ -26,19 +25,23 @@ class SenderEvents(Scene):
         diary, paper = self.diary, PAPERS[name]
         if name in diary.sent or not (addressees := self._choose_addressees(name)):
             return False
-        diary.sent[name], self.is_urgent = addressees, self.is_urgent or is_urgent
+        diary.note_paper(name, addressees)
+        offices = {diary.lead(address) for address in paper.withdraws}
+        diary.partial |= {(office, name) for office in offices if diary.is_wanted(office)}
+        self.is_urgent |= is_urgent
         if is_delayed:
             self._delayed = name, self.now
         else:
             self._submit_paper(name, self.now)
             self._validate_delayed()
-        diary.wishes |= dict.fromkeys(paper.gives, True)
-        self._note_withdrawal(name, {key: False for key in paper.withdraws if key in diary.wishes})
-        if paper.about != LETTER and diary.recalled is not None:
-            later = list(diary.sent)[list(diary.sent).index(paper.about) :]
-            diary.recalled = UPDATES.intersection(later)
-            self._read_wishes("".join(PAPERS[other].gives for other in diary.recalled))
         return True
+
+    def send_to_group(self) -> bool:
+        """Send the letter, and whatever else is for both A and B, to their group."""
+        if self.diary.sent:
+            return False
+        self.uses_group = True
+        return self.send(LETTER)
 
     def send_after_recall(self) -> bool:
         """Recall the letter from A before the axis has carried it, and then send it."""
@@ -50,31 +53,48 @@ class SenderEvents(Scene):
         return self.send(LETTER)
 
     def resend(self, name: str) -> bool:
-        """Submit the same file again. Whether that is a new decision, the sender must look up."""
+        """Submit the same file again, which may cancel a recall or renew a withdrawal."""
         diary, paper = self.diary, PAPERS[name]
         if name not in diary.sent:
             return False
         self._submit_paper(name, self.now)
         if "recall revision" in diary.sent and (name in UPDATES or paper.about != LETTER):
             diary.recalled = None
-        withdrawals = [other for other in diary.sent if "A" in PAPERS[other].withdraws]
-        office = diary.lead("A")
-        is_untouched = not any(diary.has_seen(office, other) for other in FILES | UPDATES)
-        is_clear = name == LETTER and is_untouched and withdrawals == ["recall A"]
-        is_clear &= (
-            len(diary.sent.keys() & FILES) == 1 and not diary.acts and "replace" not in diary.sent
-        )
-        self._read_wishes(
-            "".join(
-                address
-                for address, wish in diary.wishes.items()
-                if (address in paper.withdraws or paper.about != LETTER if wish else paper.text)
-                or ("next system" in diary.acts and address in paper.gives)
-            )
-        )
-        if is_clear:
-            diary.wishes["A"] = True
+        is_new = name in self._inherited and name not in FILES  # a change from another system
+        for address, wish in diary.wishes.items():
+            listed = diary.list_withdrawn(name) if wish else diary.list_given(name)
+            if is_new and address in listed:
+                diary.decide(address, Decision(name, gives=not wish))
+            elif self._renews_withdrawal(name, address) if wish else self._cancels(name, address):
+                diary.decide(address, Decision(name, gives=not wish, is_repeated=True))
+            if paper.text and name in diary.offered[address]:
+                diary.repeated |= {(address, name)}
+        self._inherited -= {name}
         return True
+
+    def _cancels(self, name: str, address: str) -> bool:
+        """Return whether a resubmitted text cancels the withdrawals from an address.
+
+        It overrides no removal, and no recall from an office that has the file or has agreed.
+        """
+        diary, office = self.diary, self.diary.lead(address)
+        withdrawals = diary.list_standing_withdrawals(address)
+        is_removed = any(w in UPDATES or PAPERS[w].about != LETTER for w in withdrawals)
+        is_removed |= address in PAPERS[name].withdraws
+        if is_removed or not (PAPERS[name].text and name in diary.offered[address]):
+            return False
+        has_text = any(copy.paper == name for copy in diary.list_copies(office))
+        has_agreed = any(diary.get_word(office, other) == "15" for other in withdrawals)
+        had_text = any(diary.has_seen(office, other) for other in PAPERS if PAPERS[other].text)
+        return not (has_text or (has_agreed and had_text))
+
+    def _renews_withdrawal(self, name: str, address: str) -> bool:
+        """Return whether a resubmitted withdrawal applies again. It spares a later text."""
+        decisions = self.diary.decisions[address]
+        own = [index for index, d in enumerate(decisions) if d.paper == name and not d.gives]
+        return bool(own) and not any(
+            d.gives and PAPERS[d.paper].text and not d.is_repeated for d in decisions[own[0] :]
+        )
 
     def repair(self) -> bool:
         """Submit all papers as repairs, the newest first. This is no decision of the sender."""
@@ -88,9 +108,13 @@ class SenderEvents(Scene):
 
     def resend_from_next_system(self) -> bool:
         """Let the sender change its system, which submits the letter again."""
-        return self._act("next system", partial(self._connect, "system-next", "S")) and self.resend(
-            LETTER
-        )
+        if not self._act("next system", partial(self._connect, "system-next", "S")):
+            return False
+        diary = self.diary
+        self._inherited = frozenset(diary.sent)
+        for address in diary.offered:
+            diary.offered[address] = frozenset(n for n in diary.sent if address in diary.sent[n])
+        return self.resend(LETTER)
 
     def _choose_addressees(self, name: str) -> str:
         """Return whom a careful clerk addresses, or nobody if the paper makes no sense now."""
@@ -98,6 +122,10 @@ class SenderEvents(Scene):
         wanted = {address for address, wish in diary.wishes.items() if wish}
         if "replace" in diary.sent or ("redirect" in diary.acts and paper.gives):
             return ""
+        if paper.to:  # the system sends a text to whom it is told, also after a withdrawal
+            is_early = name == "take back A again" and "take back A" not in diary.sent
+            is_sensible = wanted & set(paper.withdraws) and not wanted & set(paper.gives)
+            return paper.to if paper.text or (is_sensible and not is_early) else ""
         if name in FILES:  # it would leave an added office with the former text
             return "" if "C" in diary.wishes and "rewrite" in {name, *diary.sent} else paper.gives
         is_idle = wanted & set(paper.gives) or (paper.withdraws and not wanted & {*paper.withdraws})
@@ -107,22 +135,6 @@ class SenderEvents(Scene):
             return "".join(sorted(wanted - set(paper.withdraws)))
         return "".join(sorted(wanted & set(paper.withdraws or diary.sent[paper.about])))
 
-    def _note_withdrawal(self, name: str, wishes: Mapping[str, bool]) -> None:
-        diary = self.diary
-        diary.wishes |= wishes
-        offices = {diary.lead(address) for address in PAPERS[name].withdraws}
-        if wishes:
-            diary.partial |= {(office, name) for office in offices if diary.is_wanted(office)}
-
-    def _read_wishes(self, addresses: str) -> None:
-        _, document = self._read_document()
-        for address in addresses:
-            code = CODES["C" if "redirect" in self.diary.acts and address == "A" else address]
-            entries = (
-                a for r in document.recipients.values() for a in r.addresses if a.code == code
-            )
-            self.diary.wishes[address] = any(entry.is_wanted for entry in entries)
-
     def _validate_delayed(self) -> None:
         if self._delayed:
             delayed, self._delayed = self._delayed, None
@@ -131,10 +143,11 @@ class SenderEvents(Scene):
 
     def _submit_paper(self, name: str, received_at: datetime, *, is_repair: bool = False) -> None:
         is_urgent = self.is_urgent and name in FILES
-        inspection = inspect_paper(name, self.diary.sent[name], is_urgent=is_urgent)
+        addressees = self.diary.sent[name].replace("AB", "G" if self.uses_group else "AB")
+        inspection = inspect_paper(name, addressees, is_urgent=is_urgent)
         refusal = self._submit("S", name, inspection, received_at, is_repair=is_repair)
         is_sound = refusal in {None, "change.content-purged"} or (
-            name == "take back A" and self._delayed
+            PAPERS[name].kind is None and self._delayed
         )
         require(is_sound, "able-to-act", f"a sound package is refused with {refusal}")
         if refusal:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import coverage
 import pytest
+from click.testing import CliRunner
 
 import axis
 from adapters.tools.chaos.search import memory
@@ -15,11 +16,23 @@ from adapters.tools.chaos.search.explore import EVENT_SETS, explore_histories, r
 from adapters.tools.chaos.search.histories import History
 from adapters.tools.chaos.search.memory import MemoryAxis
 from adapters.tools.chaos.search.scene import ImpossibleEventError
-from axis.delivery import answers, change_requests, changes, events, planner, reconciliation
+from axis.delivery import (
+    answers,
+    change_requests,
+    changes,
+    events,
+    planner,
+    reconciliation,
+    references,
+    resubmission,
+)
+from axis.delivery.decisions import record_decision
+from axis.delivery.document import DecisionKind, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import derive_document_state
 from axis.delivery.invariants import DeliveryInvariant, find_violations
 from axis.delivery.status_rules import ChangeOutcome
+from cli import axis as axis_command
 from tests.adapters.tools.chaos.moved_sender import check_story
 from tests.adapters.tools.chaos.stored_axis import StoredAxis
 
@@ -223,6 +236,58 @@ def test_each_invariant_fails_for_a_planted_fault(monkeypatch, invariant):
     assert invariant.value in {counterexample.promise for counterexample in found}
 
 
+def let_a_resubmission_cancel_a_removal(patch):
+    real = resubmission._reopen_deliveries
+
+    def reopen(documents, resent, due, routes, now):
+        sent = documents.list_deliveries([resent.package])
+        removed = [d for d in sent if documents.get_address(d).removed_by]
+        for delivery in removed:
+            record_decision(documents, delivery, DecisionKind.ADD, resent.package, now)
+        return real(documents, resent, [*due, *removed], routes, now)
+
+    patch.setattr(resubmission, "_reopen_deliveries", reopen)
+
+
+def recall_only_the_namesake_update(patch):
+    real = references.DocumentMatch
+
+    def match(*, document, named, packages, is_whole):
+        if updates := [package for package in named if is_update(package)]:
+            return real(document=document, named=updates, packages=updates, is_whole=False)
+        return real(document=document, named=named, packages=packages, is_whole=is_whole)
+
+    patch.setattr(references, "DocumentMatch", match)
+
+
+@pytest.mark.parametrize(
+    ("plant", "name", "depth", "history"),
+    [
+        (let_a_resubmission_cancel_a_removal, "all", 2, "remove A, resend letter"),
+        (recall_only_the_namesake_update, "traffic", 2, "correct for A, cancel for A"),
+        (skip(changes, "add_withdrawn_addressees"), "traffic", 2, "take back A, correct for A"),
+    ],
+)
+def test_the_search_finds_a_wrong_reading_of_the_sender(monkeypatch, plant, name, depth, history):
+    plant(monkeypatch)
+    found = explore_histories(EVENT_SETS[name], depth).counterexamples
+    assert tuple(split(history)) in {counterexample.history for counterexample in found}
+
+
+def test_a_random_history_is_printed_in_its_minimal_form(monkeypatch):
+    words = ["chaos", "search", "--events", "traffic", "--depth", "10", "--seed", "0"]
+    assert CliRunner().invoke(axis_command, [*words, "--count", "3"]).exit_code == 0
+    skip(changes, "add_withdrawn_addressees")(monkeypatch)
+    result = CliRunner().invoke(axis_command, [*words, "--count", "20"])
+    found = [json.loads(line)["history"] for line in result.stdout.splitlines()]
+    assert result.exit_code == 1
+    assert found
+    for history in found:
+        failure = replay_history(history)
+        shorter = [history[:index] + history[index + 1 :] for index in range(len(history))]
+        assert failure[:2] not in {(replay_history(each) or ())[:2] for each in shorter}
+
+
 # --- the store agrees ---
 
 
@@ -248,11 +313,12 @@ def describe(history):
 @pytest.mark.parametrize(
     "seed", [*range(3), *(pytest.param(n, marks=pytest.mark.slow) for n in range(3, 100))]
 )
-def test_the_services_and_their_queries_agree_with_the_search(engine, seed):
+@pytest.mark.parametrize("name", ["all", "traffic"])
+def test_the_services_and_their_queries_agree_with_the_search(engine, name, seed):
     chance, done = random.Random(seed), []
     in_memory, stored = History(MemoryAxis()), History(StoredAxis(engine))
     while len(done) < 8:
-        event, following = chance.choice([*EVENT_SETS["all"], *["A takes"] * 6]), in_memory.fork()
+        event, following = chance.choice([*EVENT_SETS[name], *["A takes"] * 6]), in_memory.fork()
         try:
             if not following.apply(event):
                 continue
@@ -287,13 +353,18 @@ def test_a_former_system_sees_only_what_it_has_fetched_until_the_scheduler_runs(
         "resend from next system, add C, merge A into C, revoke",
         "A takes, merge A into B, revise without A, revoke",
         "A takes, revise, block letter, merge A into B, resend from next system",
-        "A takes, recall all, merge A into B, resend letter, revoke",
         "A fetches, block letter, remove A, A takes, A agrees, add A",
         "revise, A refuses, A takes, resend letter, recall A",
         "letter after recall, B takes, merge A into B, recall all",
         "letter after recall, park, A takes, merge A into C",
         "revise, merge A into B, recall A, add A, recall revision",
         "merge A into B, recall A, revise, recall revision, add A",
+        "add C, merge A into B, delay revise, recall all",
+        "add C, split A, delay revise, recall all",
+        "redirect, resend from next system, recall A, resend letter",
+        "recall A, resend letter, redirect, resend recall A",
+        "recall A, resend letter, rewrite, resend recall A",
+        "extend, redirect, A takes, A returns",
     ],
 )
 def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):
