@@ -337,18 +337,24 @@ class DocumentSet:
         return carrier.status_code == REFUSED_STATUS or self.is_given_back(carrier)
 
     def is_returned(self, delivery: Delivery) -> bool:
-        """Return whether an office has returned a package with status 02, or its document since."""
-        if delivery.status_code in REGISTERED_STATUSES:
-            return False
+        """Return whether an office has returned a package with status 02, or its document since.
+
+        An update without attachments counts as returned together with all versions.
+        """
         document = self.get_owner(delivery.package_id)
-        if not (document and self.refused_at):
+        if delivery.status_code in {REFUSED_STATUS, *REGISTERED_STATUSES} or document is None:
             return delivery.status_code == REFUSED_STATUS
-        files = (key for key in document.package_ids if not is_change(self.packages[key]))
-        return delivery.status_code == REFUSED_STATUS or any(
+        keys = document.package_ids if self.refused_at else ()
+        sent = [d for key in keys if (d := self.find_delivery_to(key, delivery.address))]
+        since = delivery.routed_at
+        if not self.has_content(self.packages[delivery.package_id]):
+            versions = (d for d in sent if self.has_content(self.packages[d.package_id]))
+            since = max((version.routed_at for version in versions), default=since)
+        return any(
             file.status_code == REFUSED_STATUS
-            and self.refused_at.get(file.id, file.routed_at) > delivery.routed_at
-            for key in files
-            if (file := self.find_delivery_to(key, delivery.address))
+            and self.refused_at.get(file.id, file.routed_at) > since
+            for file in sent
+            if not is_change(self.packages[file.package_id])
         )
 
     def is_given_back(self, delivery: Delivery) -> bool:

@@ -18,7 +18,7 @@ from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.causes import LinkCause
 from axis.delivery.change_requests import request_change
 from axis.delivery.changes import add_recipient
-from axis.delivery.decisions import list_decisions, record_decision
+from axis.delivery.decisions import list_decisions, record_decision, was_wanted
 from axis.delivery.delays import apply_later_recalls
 from axis.delivery.document import (
     WITHDRAWING_DECISIONS,
@@ -222,7 +222,11 @@ def _is_wanted(documents: DocumentSet, delivery: Delivery) -> bool:
         return False
     recall = documents.packages.get(address.recalled_by) if address.recalled_by else None
     is_recalled = recall is not None and package.received_at <= recall.received_at
-    return not (is_recalled and is_update(package) and not documents.has_content(package))
+    is_removal = (DecisionKind.REMOVE, package.id) in {
+        (d.kind, d.package_id) for d in address.decisions
+    }
+    gives = documents.has_content(package) and not is_removal
+    return not (is_recalled and is_update(package) and not gives)
 
 
 def _has_left(documents: DocumentSet, package: Package, office_id: str) -> bool:
@@ -377,7 +381,7 @@ def _is_renewable(documents: DocumentSet, target: Delivery, change: Package) -> 
     for delivery in _list_withdrawable(documents, target, change):
         version = documents.packages[delivery.package_id]
         is_later = version.digest not in earlier and documents.has_content(version)
-        if is_later and not documents.is_added_copy(delivery):
+        if is_later and was_wanted(documents, delivery, version.received_at):
             return False
     if not (decisions := documents.get_address(target).decisions):
         return True

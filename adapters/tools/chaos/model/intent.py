@@ -192,6 +192,7 @@ class DocumentIntent:
                 # An update with attachments gives the document. An early one leaves that open.
                 if not self.wishes.get(address):
                     self.wishes[address] = None if name in self.early else True
+                    self.meant[address] = []  # it stands for the withdrawn versions
             elif is_repeated and self.wishes.get(address) is False and text.is_version:
                 self.wishes[address] = self._judge_resubmission(entry, address)
             self.wishes.setdefault(address, None)

@@ -50,7 +50,7 @@ class OperatorEvents(Scene):
         request = ActionRequest(act=action, who="operator", why="search", to=to)
         if not (rows and self.axis.intervene(request, [d.id for d in rows], self.now)):
             return False
-        if action is OperatorAction.GIVE_UP:
+        if action is OperatorAction.GIVE_UP and rows[0].fetched_at:
             self._forget_downloads([self._describe(rows[0])])
         name = action.value.replace("-", " ")
         if action in {OperatorAction.REDIRECT, OperatorAction.GIVE_UP} and name not in diary.acts:
