@@ -110,8 +110,12 @@ def _select_meant(
             return own
         requests = [r for r in requests if r in own or r in recalls] if own else requests
     fetched = [r for r in requests if _has_fetched_change(documents, r)] or list(requests)
-    # Systems that send updates under the document's own name do not answer them.
-    if any(r.kind in STOPPING_CHANGE_KINDS and _is_pending(r) for r in fetched):
+    # Systems that send updates under the document's own name do not answer them. A replacement
+    # can be answered under its own name, but a status 13 has none.
+    asked = {r.kind for r in fetched if r.kind in STOPPING_CHANGE_KINDS and _is_pending(r)}
+    if ChangeKind.TAKE_BACK in asked:
+        fetched = [r for r in fetched if r.kind is not ChangeKind.REPLACE]
+    if asked:
         namesakes = {package.id for package in named}
         return [
             r for r in fetched if r.kind is not ChangeKind.UPDATE or r.package_id not in namesakes

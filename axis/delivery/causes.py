@@ -174,8 +174,9 @@ LINK_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         en="not passed on by the national axis",
         vi="Trục quốc gia không chuyển đến nơi nhận này",
         next_en="the sender should check the office's code, and send it a package that names it "
-        "as a recipient",
-        next_vi="nơi gửi cần kiểm tra mã định danh và gửi văn bản có ghi cơ quan này ở nơi nhận",
+        "as a recipient; to remove the office, send it a recall",
+        next_vi="nơi gửi cần kiểm tra mã định danh và gửi văn bản có ghi cơ quan này ở nơi nhận; "
+        "nếu muốn loại cơ quan này khỏi nơi nhận, hãy gửi yêu cầu thu hồi đến cơ quan đó",
     ),
     LinkCause.RETURNED.value: DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
@@ -293,8 +294,8 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.SENDER,
         en="the delivery expired before the recipient fetched it",
         vi="đã quá hạn chuyển phát nhưng nơi nhận chưa tải về",
-        next_en="the sender should resend the document or deliver it by other means",
-        next_vi="nơi gửi cần gửi lại văn bản hoặc gửi bằng hình thức khác",
+        next_en="the sender should send the same package again, or deliver it by other means",
+        next_vi="nơi gửi cần gửi lại chính gói tin này hoặc gửi bằng hình thức khác",
     ),
     "unconfirmed": DeliveryCause(
         owner=ResponsibleParty.SENDER,
@@ -315,8 +316,8 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.SENDER,
         en="the recipient's system refused the document",
         vi="hệ thống của nơi nhận từ chối nhận văn bản",
-        next_en="the sender should ask the recipient for the reason, then resend the document",
-        next_vi="nơi gửi cần liên hệ với nơi nhận để biết lý do, sau đó gửi lại văn bản",
+        next_en="the sender should ask the recipient for the reason, then resend this package",
+        next_vi="nơi gửi cần liên hệ với nơi nhận để biết lý do, sau đó gửi lại gói tin này",
     ),
     "recalled": DeliveryCause(
         owner=ResponsibleParty.NOBODY,

@@ -399,10 +399,20 @@ class DocumentSet:
         return any(request.outcome is ChangeOutcome.AGREED for request in withdrawals)
 
     def is_request_needless(self, kind: ChangeKind, target: Delivery) -> bool:
-        """Return whether an update or replacement concerns a copy that its office gave back."""
-        return kind not in STOPPING_CHANGE_KINDS and (
-            self.has_agreed_to_return(target)
-            or self.has_agreed_to_recall(target.package_id, target.office_id)
+        """Return whether a change concerns a copy that its office gave back.
+
+        A withdrawal of such a copy is needless only if another version has followed the copy.
+        """
+        if kind in STOPPING_CHANGE_KINDS:
+            document = self.get_owner(target.package_id)
+            if not (document and self.has_agreed_to_return(target) and self.is_given_back(target)):
+                return False
+            keys = [version.id for version in self.list_versions(document)]
+            later = keys[keys.index(target.package_id) + 1 :] if target.package_id in keys else ()
+            sent = (self.find_delivery_to(key, target.address) for key in later)
+            return any(other and not self.has_agreed_to_return(other) for other in sent)
+        return self.has_agreed_to_return(target) or self.has_agreed_to_recall(
+            target.package_id, target.office_id
         )
 
     def is_withdrawn(self, delivery: Delivery, *, unless_declined: bool = False) -> bool:

@@ -7,7 +7,7 @@ own which version is in force, whether an office has the document, or how far it
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from enum import StrEnum
@@ -112,6 +112,8 @@ class RecipientState:
     #: its deliveries of the original and the updates, in the document's order
     deliveries: tuple[Delivery, ...]
     successor: str | None = None  #: in a history, the code of the office that receives in its place
+    #: when the sender sent a version in place of withdrawn ones; earlier progress does not count
+    restarted_at: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -168,7 +170,7 @@ def derive_document_state(documents: DocumentSet, document: Document) -> Documen
         packages=tuple(packages),
         in_force=tuple(in_force),
         versions=tuple(versions),
-        version=[package for package in versions if package in in_force][-1],
+        version=[package for package in versions if package in reader.standing][-1],
         due_on=find_due_date(reader.standing),
         withdrawals=withdrawals,
         recipients=recipients,
@@ -306,7 +308,7 @@ class DocumentReader:
 
     @cached_property
     def standing(self) -> list[Package]:
-        """The packages in force, without the texts that were withdrawn in favour of later ones."""
+        """The packages in force, without the texts that were withdrawn in favour of others."""
         documents = self._documents
 
         def is_withdrawn(version: Package) -> bool:
@@ -317,11 +319,23 @@ class DocumentReader:
                 for d in sent
             )
 
-        earlier = [package for package in self.versions if package in self.in_force][:-1]
+        *earlier, last = [p for p in self.versions if p in self.in_force] or self.packages[:1]
         withdrawn = list(filter(is_withdrawn, earlier))
+        if earlier and is_withdrawn(last) and any(self._list_left_out(last)):
+            withdrawn.append(last)
         if not (withdrawn and any(map(self.is_wanted, self.deliveries))):
             return self.in_force
         return [package for package in self.in_force if package not in withdrawn]
+
+    def _list_left_out(self, version: Package) -> Iterator[str]:
+        """Yield the addresses that have been recipients since before a version, and lack it."""
+        for deliveries in self.deliveries.values():
+            first = next(iter(deliveries.values()))
+            address = self._documents.get_address(first)
+            is_unchanged = all(decision.at < version.received_at for decision in address.decisions)
+            is_sent = any(delivery.package_id == version.id for delivery in deliveries.values())
+            if address.is_wanted and is_unchanged and not is_sent:
+                yield address.code
 
     def _is_recalled_alone(self, delivery: Delivery, whole: Collection[UUID]) -> bool:
         """Return whether an update is withdrawn, but not with the whole document."""
@@ -510,8 +524,7 @@ class DocumentReader:
         versions = [d for d in deliveries if d.package_id in self._version_ids] or deliveries
         addresses = self._addresses[office_id] or {versions[0].address: True}
         is_wanted = self.is_wanted(office_id)
-        # An office that has given the document back starts afresh with the next version.
-        former = list(takewhile(documents.is_given_back, versions[:-1])) if is_wanted else []
+        former = self._list_former_versions(versions, is_wanted=is_wanted)
         first, versions = versions[0], versions[len(former) :]
         reported = (delivery.status_code for delivery in deliveries if delivery not in former)
         registered = [code for code in reported if code in REGISTERED_STATUSES]
@@ -554,7 +567,28 @@ class DocumentReader:
             requests=self._summarize_requests(office_id, first),
             delivery=decisive,
             deliveries=tuple(deliveries),
+            restarted_at=self._get_package(versions[0]).received_at if former else None,
         )
+
+    def _list_former_versions(self, versions: list[Delivery], *, is_wanted: bool) -> list[Delivery]:
+        """Return the first versions, after whose withdrawal an office has started afresh.
+
+        If it has not answered the withdrawal, its status about the last version shows that.
+        """
+        documents, last = self._documents, versions[-1]
+
+        def is_former(delivery: Delivery) -> bool:
+            at = self._get_package(last).received_at
+            requests = documents.list_withdrawals(delivery)
+            earlier = [r for r in requests if documents.packages[r.package_id].received_at < at]
+            if documents.is_given_back(delivery):
+                return is_wanted or bool(earlier)
+            is_asked = any(
+                r.outcome is ChangeOutcome.PENDING and not r.cancelled_at for r in earlier
+            )
+            return is_asked and last.status_code is not None
+
+        return list(takewhile(is_former, versions[:-1]))
 
     def derive_unrecorded_recipients(self) -> tuple[RecipientState, ...]:
         """Return the offices that are known only from a withdrawal, and from their answers."""

@@ -294,11 +294,16 @@ class _DocumentCheck:
                 yield DeliveryInvariant.RECALL_REACHES, delivery
 
     def _list_standing(self, recipient: RecipientState) -> list[Delivery]:
-        """Return the deliveries in force, without updates that were recalled on their own."""
+        """Return the deliveries in force, without updates that were recalled on their own.
+
+        A version that follows a withdrawal stands for the withdrawn packages.
+        """
+        since = recipient.restarted_at
         single = {request.package_id for request in recipient.requests if request.concerns_update}
         return [
             delivery
             for delivery in recipient.deliveries
+            if since is None or self._get_package(delivery).received_at >= since
             if delivery.package_id in self._in_force
             and single.isdisjoint(
                 r.package_id for r in self._documents.list_current_withdrawals(delivery)

@@ -98,7 +98,9 @@ class ReplyIndex:
         for item in sorted(namesakes, key=lambda item: item.received_at):
             self._namesakes[item.name, item.sender_office, item.office_id].append(item)
 
-    def find_first(self, state: DocumentState, office_id: str) -> TaskReply | None:
+    def find_first(
+        self, state: DocumentState, office_id: str, since: datetime | None = None
+    ) -> TaskReply | None:
         """Return the first reply of an office that has reached the document's sender.
 
         The successors of both offices act for them.
@@ -110,6 +112,7 @@ class ReplyIndex:
             for package in state.packages
             for name in list_package_names(package)
             for reply in self._iter_replies(state.document.id, package, name, office_id)
+            if since is None or reply.sent_at >= since
         )
         return min(found, key=lambda reply: reply.sent_at, default=None)
 

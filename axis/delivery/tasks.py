@@ -101,7 +101,7 @@ def derive_tasks(
         if any(map(_is_replacing, recipient.requests)):
             continue
         first = documents.packages[recipient.deliveries[0].package_id]
-        reply = replies.find_first(state, recipient.office_id)
+        reply = replies.find_first(state, recipient.office_id, recipient.restarted_at)
         ends = [reply.sent_at] if reply else []
         if recipient.status_code == COMPLETED_STATUS:
             ends.append(_find_completion_time(recipient, times))

@@ -21,7 +21,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind
+from axis.delivery.status_rules import REFUSED_STATUS, SENDER_STATUSES, ChangeKind
 from axis.delivery.values import Delivery
 from axis.envelope.values import BusinessType
 from axis.store.attachments import filter_quarantined_packages
@@ -171,12 +171,11 @@ def select_document_packages(document_ids: Collection[UUID]) -> sa.CompoundSelec
 
 
 def find_related_ids(connection: sa.Connection, package_ids: Collection[UUID]) -> set[UUID]:
-    """Return the ids of all packages of some packages' documents, with changes and statuses."""
+    """Return the ids of all packages of some packages' documents, with their statuses 13."""
     parts = select_document_packages(set(find_owner_ids(connection, package_ids).values()))
     ids = set(connection.scalars(parts))
-    return ids.union(
-        connection.scalars(sa.select(PACKAGE.c.id).where(PACKAGE.c.about_package_id.in_(ids)))
-    )
+    is_take_back = PACKAGE.c.about_package_id.in_(ids) & PACKAGE.c.status_code.in_(SENDER_STATUSES)
+    return ids.union(connection.scalars(sa.select(PACKAGE.c.id).where(is_take_back)))
 
 
 def _select_documents(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, Document]:

@@ -234,7 +234,7 @@ def search(
             failures += 1
             print_json_object(failure._asdict() | {"seed": own})
     print_message(
-        "{failures} of {count} random histories break an invariant; the first seed was {seed}",
+        "{failures} of {count} random histories failed; the first seed was {seed}",
         failures=failures,
         count=count or 1,
         seed=str(first),

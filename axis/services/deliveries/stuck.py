@@ -176,7 +176,7 @@ def build_report_filter(
 
 
 def add_changes(connection: sa.Connection, chosen: DeliveryFilter) -> DeliveryFilter:
-    """Extend a filter for some documents to their recalls, updates, replacements and statuses."""
+    """Extend a filter for some documents to all their changes, including statuses 13."""
     if not (ids := chosen.selection.package_ids):
         return chosen
     related = ids | find_related_ids(connection, ids)

@@ -51,6 +51,10 @@ _BY_REDIRECTION: Final = BilingualText(en="by redirection", vi="do chuyển hư�
 _RECALL_UNREACHED: Final = BilingualText(
     en="the recall has not reached the recipient ({})", vi="yêu cầu thu hồi chưa đến nơi nhận ({})"
 )
+_RECALL_AGAIN: Final = BilingualText(
+    en="the sender should call the recipient, and send it the recall again",
+    vi="nơi gửi cần liên hệ với nơi nhận và gửi lại yêu cầu thu hồi đến cơ quan này",
+)
 _NEVER: Final = BilingualText(en="has never received anything", vi="chưa từng nhận văn bản")
 #: A stream of many documents forgets the offices that it has looked up beyond this number.
 _MAX_CACHED_OFFICES: Final = 50_000
@@ -200,6 +204,8 @@ class RecipientReporter:
         if not report.is_lacking:
             text = _RECALL_UNREACHED.in_language(self.lang).format(reason.summary or reason.text)
             reason = replace(reason, text=text, summary="")
+            if reason.owner is ResponsibleParty.SENDER:  # sending the document would undo it
+                reason = replace(reason, next=_RECALL_AGAIN.in_language(self.lang))
         details = [] if detail in reason.text else [detail]
         details += describe_downloads(delivery, self.lang)
         return replace(report, why=reason, detail="; ".join(details))

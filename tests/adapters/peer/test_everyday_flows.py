@@ -72,6 +72,22 @@ FLOWS = {
         "letter A, take, update A, take, take-back, take, report 15",
         ("update", "recalled withdrawn recalled", None),
     ),
+    "the correction is returned, and taken back too": (
+        "letter A, take, take-back, take, report 15, update A, take, report 02, take-back, take",
+        ("update", "recalled withdrawn returned 02", None),
+    ),
+    "the take-back stays unanswered, and the correction is registered": (
+        "letter A, take, report 03 06, take-back, update A, take, report 01 03",
+        ("update", "in-force wanted received 03 take-back", "open"),
+    ),
+    "the take-back stays unanswered, and the correction is returned": (
+        "letter A, take, report 03, take-back, update A, take, report 01 02",
+        ("update", "in-force wanted returned 02 take-back", "returned"),
+    ),
+    "taken back and replaced": (
+        "letter A, take, report 03, take-back, replace A, take, report 15",
+        ("replace", "recalled withdrawn recalled 03", None),
+    ),
     "a second wave": (
         "letter B, update A, take, report 03",
         ("update", "in-force wanted received 03", "open"),

@@ -92,6 +92,7 @@ class DocumentIntent:
     statuses: list[DiaryEntry] = field(default_factory=list)
     #: the offices that have sent a status that may concern another document
     vague: set[str] = field(default_factory=set)
+    has_restarted: bool = False  #: a version has followed a withdrawal, which may end a due date
     is_clear: bool = True  #: the target and the order of all changes are known
 
     def find_offices(self, address: str, *, ever: bool = False) -> set[str]:
@@ -193,6 +194,7 @@ class DocumentIntent:
                 if not self.wishes.get(address):
                     self.wishes[address] = None if name in self.early else True
                     self.meant[address] = []  # it stands for the withdrawn versions
+                    self.has_restarted = True
             elif is_repeated and self.wishes.get(address) is False and text.is_version:
                 self.wishes[address] = self._judge_resubmission(entry, address)
             self.wishes.setdefault(address, None)
@@ -226,9 +228,13 @@ class DocumentIntent:
         for address, wish in self.wishes.items():
             if address in to:
                 is_added = any(address in TEXTS[name].adds for name in self.packages)
+                later = self.packages[self.packages.index(entry.package) + 1 :]
+                is_followed = any(TEXTS[name].is_version for name in later)
                 # A repeated withdrawal may predate the decision that gave the document.
                 is_open = (
-                    is_repeated and wish is not False and (is_added or entry.package in self.early)
+                    is_repeated
+                    and wish is not False
+                    and (is_added or is_followed or entry.package in self.early)
                 )
                 self.wishes[address] = None if is_open else False
             elif any(self.find_offices(address, ever=True) & self.find_offices(a) for a in to):

@@ -286,7 +286,7 @@ def _judge_version(intent: DocumentIntent, shown: ShownDocument) -> Findings:
     if shown.version not in versions:
         yield DeliveryInvariant.TRUE_INTENT, f"{shown.version} is in force instead of {versions[0]}"
     dated = _list_candidates(intent, [p for p in parts if TEXTS[p].due_on or p == intent.original])
-    if shown.due_on not in {TEXTS[name].due_on for name in dated}:
+    if shown.due_on not in {TEXTS[name].due_on for name in dated} and not intent.has_restarted:
         yield DeliveryInvariant.TRUE_INTENT, f"the due date of {dated[0]} is not in force"
 
 

@@ -125,8 +125,19 @@ class Intent:
         if addresses is not None:
             return [n for n in names if any(n in self.meant[address] for address in addresses)]
         recipients = self._list_recipients()
-        earlier = [name for name in names if PAPERS[name].text][:-1] if recipients else []
-        return [n for n in names if n not in earlier or n in self.list_decisive(recipients)]
+        *earlier, last = [name for name in names if PAPERS[name].text]
+        for address in recipients:  # the last one too, if a recipient has stayed without it
+            since = list(self.sent).index(last)
+            is_unchanged = all(
+                list(self.sent).index(d.paper) < since and not d.is_repeated
+                for d in self.decisions[address]
+            )
+            earlier += [last] if is_unchanged and (address, last) in self.left_out else []
+        return [
+            n
+            for n in names
+            if n not in earlier or n in self.list_decisive(recipients) or not recipients
+        ]
 
     def _list_recipients(self) -> list[str]:
         return [address for address, wish in self.wishes.items() if wish]

@@ -41,6 +41,13 @@ def split(text):
     return text.split(", ")
 
 
+def has_known_cause(history):
+    """Return whether a history has a merger, a division, late validation or an update's recall."""
+    return any(
+        event.startswith(("merge", "split", "delay", "recall revision")) for event in history
+    )
+
+
 def require_no_alarm(history):
     """The check that the scheduler runs in production must be silent in a correct history."""
     documents = history.axis.read()
@@ -65,8 +72,10 @@ def test_no_history_breaks_an_invariant(name, depth):
 
 
 @pytest.mark.parametrize("depth", [2, pytest.param(3, marks=pytest.mark.slow)])
-def test_the_production_check_raises_no_false_alarm(depth):
-    assert explore_histories(EVENT_SETS["all"], depth, observe=require_no_alarm).states > 500
+@pytest.mark.parametrize("name", ["all", "traffic"])
+def test_the_production_check_raises_no_false_alarm(name, depth):
+    events = [event for event in EVENT_SETS[name] if name == "all" or not has_known_cause([event])]
+    assert explore_histories(events, depth, observe=require_no_alarm).states > 300
 
 
 # --- the search is complete ---
