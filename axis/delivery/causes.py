@@ -173,8 +173,8 @@ LINK_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.SENDER,
         en="not passed on by the national axis",
         vi="Trục quốc gia không chuyển đến nơi nhận này",
-        next_en="the sender should check the office's code, and send it a package that names it "
-        "as a recipient; to remove the office, send it a recall",
+        next_en="the sender should check the office's code, and address to it either the document, "
+        "or a recall if the office was removed",
         next_vi="nơi gửi cần kiểm tra mã định danh và gửi văn bản có ghi cơ quan này ở nơi nhận; "
         "nếu muốn loại cơ quan này khỏi nơi nhận, hãy gửi yêu cầu thu hồi đến cơ quan đó",
     ),

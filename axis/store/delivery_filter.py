@@ -215,7 +215,13 @@ def build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnEleme
         request.kind.in_(sorted(kind.value for kind in STOPPING_CHANGE_KINDS)),
         request.cancelled_at.is_(None),
     )
-    shared = [*build_shared_conditions(chosen), ~is_withdrawn]
+    # An office's answer to a repeated withdrawal also settles the one that has failed.
+    is_answered = sa.exists().where(
+        request.package_id == c.package_id,
+        request.office_id == c.office_id,
+        request.answered_at > c.ended_at,
+    )
+    shared = [*build_shared_conditions(chosen), ~is_withdrawn, ~is_answered]
     unreported = [[build_unreported_filter(), *shared]] if scope.with_unreported else []
     if unreported:
         shared.append(~build_unreported_filter())

@@ -52,8 +52,8 @@ _RECALL_UNREACHED: Final = BilingualText(
     en="the recall has not reached the recipient ({})", vi="yêu cầu thu hồi chưa đến nơi nhận ({})"
 )
 _RECALL_AGAIN: Final = BilingualText(
-    en="the sender should call the recipient, and send it the recall again",
-    vi="nơi gửi cần liên hệ với nơi nhận và gửi lại yêu cầu thu hồi đến cơ quan này",
+    en="the sender should call the recipient, and submit the same recall package again",
+    vi="nơi gửi cần liên hệ với nơi nhận và gửi lại chính gói tin thu hồi đó",
 )
 _NEVER: Final = BilingualText(en="has never received anything", vi="chưa từng nhận văn bản")
 #: A stream of many documents forgets the offices that it has looked up beyond this number.

@@ -151,6 +151,18 @@ def test_only_a_reply_of_the_office_itself_completes_its_task(world: World) -> N
     assert read(world) == {H41: "open", H14: "open"}
 
 
+def test_a_reply_to_a_withdrawn_file_does_not_complete_the_corrected_one(world: World) -> None:
+    deliver(world, paper := due(document(to=(H14,))))
+    reply(world, 1, H14, document_id=paper.document_id)
+    world.take(world.deliveries(world.report("13", paper, by=G22, to=H14))[H14])
+    report(world, paper, H14, "15")
+    business = BusinessInfo(doc_type=BusinessType.UPDATE, document_id=paper.document_id)
+    deliver(world, replace(paper, business=business), b"%PDF-1.4 corrected")
+    assert read(world) == {H14: "open"}
+    reply(world, 2, H14, document_id=paper.document_id)
+    assert read(world) == {H14: "completed"}
+
+
 def test_a_reply_can_cite_the_number_and_date(world: World) -> None:
     paper = due(document(7))
     deliver(world, paper)

@@ -63,6 +63,21 @@ def test_a_failed_recall_is_listed_for_its_letter(world, withdraw):
     listed = read_rows(world, "stuck", "--document", paper.document_id)
     assert [row["package_id"] for row in listed] == [str(request)]
     assert read_causes(world, paper) == ["refused-by-system"]
+    again = world.send(change_of(paper, BusinessType.RECALL, to=[OTHER], number=100))
+    world.take(world.deliveries(again)[OTHER])
+    world.report("15", paper, by=OTHER)
+    assert read_rows(world, "stuck") == []
+
+
+def test_a_returned_correction_is_shown_although_the_office_keeps_the_letter(world):
+    paper = document(to=(OTHER,))
+    world.take(world.deliveries(world.send(paper))[OTHER])
+    world.report("03", paper, by=OTHER)
+    business = BusinessInfo(doc_type=BusinessType.UPDATE, document_id=paper.document_id)
+    (sent,) = world.relay(world.sign(structs.replace(paper, business=business), b"%PDF-1.4 new"))
+    world.take(world.deliveries(sent)[OTHER])
+    assert world.answer(world.report("02", paper, by=OTHER)) == "accepted"
+    assert "(02)" in read(world, "status", paper.document_id)
 
 
 def test_only_the_last_replacement_is_to_be_sent_again(world):

@@ -18,7 +18,12 @@ from axis.delivery.document_state import (
 )
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, REQUEST_OUTCOME_LABELS
-from axis.delivery.status_rules import UNANSWERED_OUTCOMES, ChangeKind, ChangeOutcome
+from axis.delivery.status_rules import (
+    REFUSED_STATUS,
+    UNANSWERED_OUTCOMES,
+    ChangeKind,
+    ChangeOutcome,
+)
 from axis.delivery.transitions import MAX_DOWNLOADS
 from axis.delivery.values import Delivery, Package
 from axis.envelope.types.rules import BilingualLabel
@@ -66,6 +71,9 @@ _WITHDRAWN: Final = BilingualLabel(en=", then recalled", vi=", sau đó bị thu
 _NOT_DELIVERED: Final = BilingualLabel(en="not received yet", vi="chưa đến nơi nhận")
 _OTHER_VERSION: Final = BilingualLabel(
     en="does not have the version in force", vi="chưa có phiên bản đang có hiệu lực"
+)
+_UPDATE_RETURNED: Final = BilingualLabel(
+    en="has returned the update (02)", vi="đã từ chối tiếp nhận bản cập nhật (02)"
 )
 _SENT_TWICE: Final = BilingualLabel(
     en="Sent twice with different content.", vi="Văn bản được gửi hai lần với nội dung khác nhau."
@@ -205,6 +213,9 @@ def _iter_recipient_phrases(
         and any(map(is_update, (version, expected)))
     ):
         yield _OTHER_VERSION.in_language(lang)
+    returned = {d.package_id for d in recipient.deliveries if d.status_code == REFUSED_STATUS}
+    if version and expected and expected.id in returned and is_update(expected):
+        yield _UPDATE_RETURNED.in_language(lang)
     texts = {state.contents[key] for key in confirmed if key in state.contents}
     if len(texts) > 1:
         yield _SEVERAL_VERSIONS.in_language(lang).format(len(texts))
