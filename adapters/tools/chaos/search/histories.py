@@ -30,6 +30,15 @@ from axis.delivery.document_state import derive_document_state
 from axis.delivery.states import FINAL_STATES, DeliveryEvent, DeliveryState, OperatorAction
 
 _EVENT_INTERVAL: Final = timedelta(minutes=5)  #: longer than every tolerance for clocks
+_FINAL_EVENTS: Final = (
+    "A takes",
+    "close old system",
+    "B takes",
+    "C takes",
+    "release",
+    "queue works",
+)
+_MAX_FINAL_STEPS: Final = 200
 _SYSTEMS: Final = ("system-a", "system-new", "system-b", "system-c")
 _FAILED_STATES: Final = {DeliveryState.REFUSED, DeliveryState.EXPIRED, DeliveryState.UNDELIVERABLE}
 
@@ -72,19 +81,13 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
             self._validate_delayed()
             self.axis.run_scheduler(self.now + timedelta(seconds=1))
             self._check_mailboxes("")
-        is_busy = True
-        while is_busy:
-            is_busy = False
-            for event in (
-                "A takes",
-                "close old system",
-                "B takes",
-                "C takes",
-                "release",
-                "queue works",
-            ):
+        steps, before = 0, -1
+        while steps > before:
+            before = steps
+            for event in _FINAL_EVENTS:
                 while self.apply(event):
-                    is_busy = True
+                    steps += 1
+                    require(steps < _MAX_FINAL_STEPS, "rest", f"{event} can be repeated for ever")
         self._judge()
 
     def _check_mailboxes(self, event: str) -> None:

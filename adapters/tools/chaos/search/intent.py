@@ -32,6 +32,8 @@ class Intent:
     repeated: frozenset[tuple[str, str]] = frozenset()
     #: addresses and the papers that left them out while they were recipients
     left_out: frozenset[tuple[str, str]] = frozenset()
+    #: those of ``left_out`` about whose address nothing has been decided since
+    stayed: frozenset[tuple[str, str]] = frozenset()
     #: the updates that were recalled on their own; None once a resubmission has left that open
     recalled: frozenset[str] | None = frozenset()
 
@@ -53,6 +55,7 @@ class Intent:
                 self.meant[address] |= {name}
             elif address not in paper.withdraws:
                 self.left_out |= {(address, name)}
+                self.stayed |= {(address, name)}
         for address in self.list_given(name):
             self.decide(address, Decision(name, gives=True))
         for address in addressees:
@@ -77,6 +80,7 @@ class Intent:
 
     def decide(self, address: str, decision: Decision) -> None:
         """Note a decision about an address."""
+        self.stayed = frozenset(pair for pair in self.stayed if pair[0] != address)
         if decision.gives and not self.wishes.get(address):
             self.meant[address] = self._select_given(address, decision)
             texts = [name for name in self.list_decisive([address]) if PAPERS[name].text]
@@ -126,13 +130,7 @@ class Intent:
             return [n for n in names if any(n in self.meant[address] for address in addresses)]
         recipients = self._list_recipients()
         *earlier, last = [name for name in names if PAPERS[name].text]
-        for address in recipients:  # the last one too, if a recipient has stayed without it
-            since = list(self.sent).index(last)
-            is_unchanged = all(
-                list(self.sent).index(d.paper) < since and not d.is_repeated
-                for d in self.decisions[address]
-            )
-            earlier += [last] if is_unchanged and (address, last) in self.left_out else []
+        earlier += [last] if any((address, last) in self.stayed for address in recipients) else []
         return [
             n
             for n in names

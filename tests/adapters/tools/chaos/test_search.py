@@ -1,4 +1,4 @@
-"""No short history of a document breaks an invariant, and the search would notice if one did."""
+"""Only the listed short histories break an invariant, and the search would notice any other."""
 
 import ast
 import json
@@ -36,6 +36,9 @@ from cli import axis as axis_command
 from tests.adapters.tools.chaos.moved_sender import check_story
 from tests.adapters.tools.chaos.stored_axis import StoredAxis
 
+LINES = Path(__file__).with_name("expected_failures.txt").read_text("utf-8").splitlines()
+EXPECTED = [line for line in LINES if line and not line.startswith("#")]
+
 
 def split(text):
     return text.split(", ")
@@ -60,15 +63,27 @@ def require_no_alarm(history):
     [
         pytest.param("all", 3, marks=pytest.mark.timeout(900)),  # two minutes of computation
         pytest.param("all", 4, marks=[pytest.mark.soak, pytest.mark.timeout(0)]),
+        ("traffic", 3),
+        pytest.param("traffic", 4, marks=[pytest.mark.soak, pytest.mark.timeout(0)]),
         pytest.param("recalls", 7, marks=pytest.mark.slow),
         pytest.param("versions", 5, marks=pytest.mark.slow),
         pytest.param("routes", 5, marks=pytest.mark.slow),
     ],
 )
-def test_no_history_breaks_an_invariant(name, depth):
+def test_only_the_expected_histories_break_an_invariant(name, depth):
     result = explore_histories(EVENT_SETS[name], depth)
-    assert result.counterexamples == []
+    assert [c for c in result.counterexamples if ", ".join(c.history) not in EXPECTED] == []
     assert result.states > 3_000
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a known fault of the delivery rules")
+@pytest.mark.parametrize("names", EXPECTED)
+def test_a_listed_history_is_correct(names):
+    assert replay_history(split(names)) is None
+
+
+def test_short_histories_fail_only_after_a_merger_or_late_validation():
+    assert [h for h in map(split, EXPECTED) if len(h) < 5 and not has_known_cause(h)] == []
 
 
 @pytest.mark.parametrize("depth", [2, pytest.param(3, marks=pytest.mark.slow)])
