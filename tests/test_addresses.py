@@ -144,6 +144,7 @@ def test_no_form_or_command_keeps_the_password_of_an_address(console, rules):
     assert_hidden(read_rows(axis.engine))
 
 
+@pytest.mark.fresh_database
 def test_a_password_from_an_earlier_release_is_used_but_not_shown(tmp_path, engine):
     console, url, now = build_admin_console(tmp_path, engine), URLS[0], datetime.now(UTC)
     axis, client = console.axis, console.sign_in("hoa")
