@@ -293,7 +293,11 @@ def _judge_version(intent: DocumentIntent, shown: ShownDocument) -> Findings:
 def _list_candidates(intent: DocumentIntent, names: Sequence[str]) -> list[str]:
     """Return the last package, and its predecessors as long as it may have been taken back."""
     cancelled = intent.diary.list_names(DiaryAct.CANCELLED)
-    firm = [i for i, name in enumerate(names) if name not in intent.doubtful | cancelled]
+    wanted = {
+        name for address, wish in intent.wishes.items() if wish for name in intent.meant[address]
+    }
+    unsure = intent.doubtful | cancelled | ({*names[1:]} - wanted if wanted else set())
+    firm = [index for index, name in enumerate(names) if name not in unsure]
     return list(reversed(names[max(firm, default=0) :]))
 
 
