@@ -567,7 +567,9 @@ class DocumentReader:
             requests=self._summarize_requests(office_id, first),
             delivery=decisive,
             deliveries=tuple(deliveries),
-            restarted_at=self._get_package(versions[0]).received_at if former else None,
+            restarted_at=min(self._get_package(d).received_at for d in versions)
+            if former
+            else None,
         )
 
     def _list_former_versions(self, versions: list[Delivery], *, is_wanted: bool) -> list[Delivery]:

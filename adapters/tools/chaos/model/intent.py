@@ -92,7 +92,8 @@ class DocumentIntent:
     statuses: list[DiaryEntry] = field(default_factory=list)
     #: the offices that have sent a status that may concern another document
     vague: set[str] = field(default_factory=set)
-    has_restarted: bool = False  #: a version has followed a withdrawal, which may end a due date
+    #: the addresses to which an update has given the document again, by addressing them
+    restarted: set[str] = field(default_factory=set)
     is_clear: bool = True  #: the target and the order of all changes are known
 
     def find_offices(self, address: str, *, ever: bool = False) -> set[str]:
@@ -194,7 +195,7 @@ class DocumentIntent:
                 if not self.wishes.get(address):
                     self.wishes[address] = None if name in self.early else True
                     self.meant[address] = []  # it stands for the withdrawn versions
-                    self.has_restarted = True
+                    self.restarted.add(address)
             elif is_repeated and self.wishes.get(address) is False and text.is_version:
                 self.wishes[address] = self._judge_resubmission(entry, address)
             self.wishes.setdefault(address, None)
@@ -246,6 +247,7 @@ class DocumentIntent:
     def _recall_update(self, recall: str) -> None:
         first = self.packages.index(TEXTS[recall].names[0])
         self.doubtful.update(self.packages[first:])
+        self.wishes |= dict.fromkeys(self.restarted)
         for text in (TEXTS[name] for name in self.packages[first:]):
             restored = self.wishes.keys() & text.removes & {*TEXTS[recall].to}
             self.wishes |= dict.fromkeys((*text.adds, *restored))

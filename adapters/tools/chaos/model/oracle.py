@@ -286,7 +286,10 @@ def _judge_version(intent: DocumentIntent, shown: ShownDocument) -> Findings:
     if shown.version not in versions:
         yield DeliveryInvariant.TRUE_INTENT, f"{shown.version} is in force instead of {versions[0]}"
     dated = _list_candidates(intent, [p for p in parts if TEXTS[p].due_on or p == intent.original])
-    if shown.due_on not in {TEXTS[name].due_on for name in dated} and not intent.has_restarted:
+    # A version sets no due date once all its offices have lost it in favour of a later one.
+    is_followed = any(TEXTS[name].is_version for name in parts[parts.index(dated[0]) + 1 :])
+    is_open = is_followed and all(intent.withdrawals.get(a) for a in TEXTS[dated[0]].to)
+    if not (is_open or intent.restarted or shown.due_on in {TEXTS[name].due_on for name in dated}):
         yield DeliveryInvariant.TRUE_INTENT, f"the due date of {dated[0]} is not in force"
 
 
