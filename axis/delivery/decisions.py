@@ -95,7 +95,7 @@ def record_decision(
 
 
 def _gives_document(documents: DocumentSet, delivery: Delivery) -> bool:
-    """Return whether a delivery is that of an update with attachments, and removes no address."""
+    """Return whether an update has attachments, and has not added or removed this address yet."""
     update = documents.packages[delivery.package_id]
     is_decided = update.id in documents.get_address(delivery).list_changes()
     return is_update(update) and documents.has_content(update) and not is_decided

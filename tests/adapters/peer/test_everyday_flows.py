@@ -104,7 +104,7 @@ FLOWS = {
         "letter A, take, report 01 02, update A, take, report 01 03 05 06",
         ("update", "in-force wanted received 06", "completed"),
     ),
-    "issued anew without a due date": (
+    "reissued without a due date": (
         "letter A, recall A, reissue A, take",
         ("reissue", "in-force wanted received", None),
     ),
@@ -333,7 +333,7 @@ async def test_the_flows_hold_for_an_office_at_the_national_axis(province, is_li
             "open",
         ),
         "the correction is refused": (None, "in-force wanted failed take-back", "returned"),
-        "issued anew without a due date": ("reissue", "in-force wanted received recall", None),
+        "reissued without a due date": ("reissue", "in-force wanted received recall", None),
     }
     await offices.check_flows(
         is_link_quick=is_link_quick, other_results=unanswered if is_link_quick else {}

@@ -122,7 +122,7 @@ class SenderEvents(Scene):
         wanted = {address for address, wish in diary.wishes.items() if wish}
         if "replace" in diary.sent or ("redirect" in diary.acts and paper.gives):
             return ""
-        if paper.to:  # the system sends a text to whom it is told, also after a withdrawal
+        if paper.to:  # these addressees are fixed, even after a withdrawal
             is_early = name == "take back A again" and "take back A" not in diary.sent
             is_sensible = wanted & set(paper.withdraws) and not wanted & set(paper.gives)
             return paper.to if paper.text or (is_sensible and not is_early) else ""
