@@ -218,6 +218,11 @@ def evaluate_status(
     )
 
 
+def is_early_status(result: object) -> bool:
+    """Return whether a status was refused only because the registration has not arrived yet."""
+    return isinstance(result, AxisError) and result.code == BEFORE_REGISTRATION_ERROR
+
+
 def evaluate_change_answer(
     requests: Sequence[ChangeRequestRecord], *, comes: str, document_id: str, reporter: str
 ) -> tuple[StatusEffect, ChangeRequestRecord]:

@@ -1,7 +1,8 @@
 """Find the delivery that a business status refers to, and apply the status to it.
 
 Several documents may share one DocumentId. A status applies to the latest document that it
-advances, or else to the latest one that it repeats. Otherwise, the latest determines the error.
+advances, or else to the latest one that it repeats. Otherwise it is refused: as too early if a
+registration can still make it valid, or else with the error for the latest document.
 
 An office reports on its own deliveries and on those of the closed offices that it succeeds. Only
 the sender can ask for a document back (status 13).
@@ -52,6 +53,7 @@ from axis.delivery.status_rules import (
     ChangeRequestRecord,
     StatusEffect,
     evaluate_status,
+    is_early_status,
     list_receiver_statuses,
 )
 from axis.delivery.submission import PackageSubmission
@@ -334,7 +336,8 @@ class _StatusMatcher:
         is_refusal = self.status.status_code.value == REFUSED_STATUS
         if is_refusal and len({match.document.id for match, _ in advanced}) > 1:
             raise self._build_ambiguity_error(matches)
-        match, result = (advanced or accepted or results)[0]
+        early = [pair for pair in results if is_early_status(pair[1])]
+        match, result = (advanced or accepted or early or results)[0]
         if isinstance(result, AxisError):
             raise result
         if result.delivery.status_code == REFUSED_STATUS:

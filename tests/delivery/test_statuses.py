@@ -62,6 +62,14 @@ def test_a_status_that_fits_no_delivery_is_refused(exchange, earlier, report, co
         exchange.send(report)
 
 
+def test_progress_on_the_correction_of_a_returned_letter_is_early_and_not_wrong(exchange) -> None:
+    exchange.deliver(document())
+    exchange.send(status("02"))
+    exchange.deliver(update(number=1))
+    with refused("status.before-registration"):
+        exchange.send(status("05"))
+
+
 def test_a_parked_delivery_has_statuses_only_if_it_was_fetched(exchange) -> None:
     original = exchange.send(document("A B"))
     exchange.advance(original, "A", "fetch", "park")

@@ -15,10 +15,10 @@ from axis.delivery.document import is_recall
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import process_events
 from axis.delivery.status_rules import (
-    BEFORE_REGISTRATION_ERROR,
     REGISTERED_STATUSES,
     SENDER_STATUSES,
     STOPPING_CHANGE_KINDS,
+    is_early_status,
 )
 from axis.delivery.statuses import (
     find_status_documents,
@@ -27,7 +27,6 @@ from axis.delivery.statuses import (
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import StatusEnvelope
-from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, load_event_history
 from axis.services.packages.delays import place_download
@@ -58,8 +57,7 @@ def prepare_statuses(
         events = [build_arrival(validated, sealer, types) for validated in waiting]
         results = process_events(documents, events, began) if events else []
         for index, (validated, result) in enumerate(zip(waiting, results, strict=True)):
-            is_early = isinstance(result, AxisError) and result.code == BEFORE_REGISTRATION_ERROR
-            if is_early and round_number == 0:
+            if is_early_status(result) and round_number == 0:
                 early.append(validated)
             else:
                 at = began + TIMESTAMP_STEP * index
