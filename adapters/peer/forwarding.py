@@ -20,7 +20,7 @@ from adapters.client.digests import hash_content
 from adapters.client.flows import fetch_log_name, find_ledger_entry, submit_package
 from adapters.client.values import Submission
 from adapters.peer.refusals import is_permanent_peer_refusal, to_peer_refusal
-from adapters.peer.tasks import run_limited
+from adapters.peer.tasks import send_in_order
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent
@@ -74,10 +74,11 @@ class PeerForwarder:
         their_origin = await client.run(fetch_log_name())
         answered: list[int] = []
 
-        async def send_on(bundle: ForwardingBundle) -> None:
+        async def send_on(bundle: ForwardingBundle) -> bool:
             answered.append(await self._send_or_record_error(client, bundle, their_origin))
+            return True  # a postponed status may need a later one, such as the registration
 
-        await run_limited(send_on, waiting)
+        await send_in_order(send_on, waiting)
         return sum(answered)
 
     async def _send_or_record_error(

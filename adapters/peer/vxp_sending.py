@@ -10,7 +10,6 @@ import asyncio
 import hashlib
 import logging
 import re
-from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -20,7 +19,7 @@ from http import HTTPStatus
 from tempfile import SpooledTemporaryFile
 from typing import IO, TYPE_CHECKING, Final
 
-from adapters.peer.tasks import run_limited
+from adapters.peer.tasks import run_limited, send_in_order
 from adapters.peer.vxp_words import FAILED_WORDS, RECEIVED_WORDS, WAITING_WORD
 from adapters.vxp import codes
 from adapters.vxp.client import (
@@ -108,18 +107,13 @@ class VxpSender:
         lost = {p.package.kind for p in loaded.values() if p.last and p.last.is_uncertain}
         lost |= {p.package.kind for p in loaded.values() if p.forgotten_until}
         sent = {kind: await _read_sent_list(client, kind) for kind in lost}
-        # The packages of one office about one document keep their order.
-        threads: dict[object, list[PackageToSend]] = defaultdict(list)
-        for item in map(loaded.__getitem__, bundles):
-            threads[item.package.sender, item.package.sign].append(item)
 
-        async def send_in_order(items: Sequence[PackageToSend]) -> None:
-            for item in items:
-                rows = sent.get(item.package.kind, ())
-                if not await self._send_or_postpone(client, bundles[item.package.id], item, rows):
-                    return
+        async def send(bundle: ForwardingBundle) -> bool:
+            item = loaded[bundle.package_id]
+            rows = sent.get(item.package.kind, ())
+            return await self._send_or_postpone(client, bundle, item, rows)
 
-        await run_limited(send_in_order, threads.values())
+        await send_in_order(send, bundles.values())
         return len(bundles)
 
     async def _send_or_postpone(

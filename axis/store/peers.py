@@ -61,6 +61,8 @@ class ForwardingBundle:
     deliveries: tuple[Delivery, ...]
     #: recalled deliveries that the peer is known not to have
     withdrawn: frozenset[UUID] = frozenset()
+    #: the sender and the document's number; packages that have the same ones are sent in order
+    thread: tuple[str | None, str | None] = (None, None)
 
 
 class PendingForward(NamedTuple):

@@ -179,6 +179,7 @@ def _build_bundles(
             size_bytes=documents.packages[package_id].size_bytes,
             deliveries=tuple(deliveries),
             withdrawn=frozenset(withdrawn.intersection(d.id for d in deliveries)),
+            thread=(documents.packages[package_id].sender, documents.packages[package_id].sign),
         )
         for package_id, deliveries in ready.items()
     ]

@@ -13,7 +13,7 @@ from adapters.client import ProblemError, UnreachableError
 from adapters.client.values import Submission
 from adapters.peer import forwarding
 from axis.delivery.states import DeliveryState
-from axis.envelope.values import StatusCode, StatusEnvelope
+from axis.envelope.values import StatusCode
 from axis.ledger.events import LedgerEvent
 from axis.services.peers.forwarding import list_packages_to_forward
 from axis.store.engine import transaction
@@ -52,8 +52,9 @@ def test_a_document_goes_over_unchanged_and_both_ledgers_cite_each_other(
 
 
 @pytest.mark.slow
-def test_statuses_come_back_over_the_other_link(pair: tuple[Axis, Axis]) -> None:
+def test_statuses_come_back_in_order_over_the_other_link(pair: tuple[Axis, Axis]) -> None:
     nation, province = pair
+    codes = [StatusCode(code) for code in ("01", "03", "04", "05", "06")]
     sent = send(nation, letter(nation))
     nation.link()
     signer = province.installation.signers[H41]
@@ -61,14 +62,13 @@ def test_statuses_come_back_over_the_other_link(pair: tuple[Axis, Axis]) -> None
         (waits,) = receiver.mailbox(wait_s=1, forever=False)
         received = receiver.fetch(waits)
         receiver.confirm(waits)
-        assert receiver.report(received, StatusCode.ARRIVED).state == "accepted"
-    assert province.link() == 1
+        for code in codes:
+            assert receiver.report(received, code).state == "accepted"
+    assert province.link() == len(codes)
     with nation.running.client("vpcp") as sender:
-        (news,) = sender.mailbox(wait_s=5, forever=False)
-        status = sender.fetch(news).envelope
-    assert isinstance(status, StatusEnvelope)
-    assert status.status_code is StatusCode.ARRIVED
-    assert delivery(nation, sent).status_code == "01"
+        news = [sender.fetch(waits).envelope for waits in sender.mailbox(wait_s=5, forever=False)]
+    assert [status.status_code for status in news] == codes
+    assert delivery(nation, sent).status_code == "06"
 
 
 def test_a_link_that_is_down_keeps_everything_until_it_is_up(axes: tuple[Axis, Axis]) -> None:
