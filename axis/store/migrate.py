@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 #: Shorter than PostgreSQL's ``deadlock_timeout``, so that a request is never chosen as the victim.
 _LOCK_TIMEOUT_MS: Final = 250
 _MAX_ATTEMPTS: Final = 240
-_LOCK_NOT_AVAILABLE: Final = "55P03"  # SQLSTATE
+_LOCK_CONFLICTS: Final = frozenset({"55P03", "40P01"})  # SQLSTATE of a timeout and of a deadlock
 #: Only the previous release uses these columns, so the next one can drop them.
 _OBSOLETE_COLUMNS: Final = frozenset({("document_search", "offices")})
 
@@ -30,29 +30,47 @@ _OBSOLETE_COLUMNS: Final = frozenset({("document_search", "offices")})
 def upgrade_schema(engine: sa.Engine, revision: str = "head") -> str:
     """Migrate the schema to ``revision`` in one transaction, and return the new revision.
 
-    On PostgreSQL, the migration gives way to running processes: if it cannot get a lock at once, it
-    rolls back and starts again.
+    On PostgreSQL, it first locks all tables, because a migration that needs a stronger lock later
+    would deadlock with running processes. If it cannot get the locks at once, it gives way and
+    starts again.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached, or a table stays locked.
     """
     from alembic import command
 
-    attempt = 0
+    attempt, contended = 0, list[str]()
     while True:
         attempt += 1
         with transaction(engine) as connection:
-            if connection.dialect.name == "postgresql":
-                connection.exec_driver_sql(f"set local lock_timeout = {_LOCK_TIMEOUT_MS}")
+            target = get_head_revision() if revision == "head" else revision
+            is_due = select_current_revision(connection) != target
             try:
+                if is_due and connection.dialect.name == "postgresql":
+                    _lock_tables(connection, contended)
                 command.upgrade(_build_alembic_config(connection), revision)
                 return select_current_revision(connection) or "empty"
             except DBAPIError as error:
-                is_locked = getattr(error.orig, "sqlstate", None) == _LOCK_NOT_AVAILABLE
+                is_locked = getattr(error.orig, "sqlstate", None) in _LOCK_CONFLICTS
                 if not is_locked or attempt == _MAX_ATTEMPTS:
                     raise
                 connection.rollback()
         time.sleep(_LOCK_TIMEOUT_MS / 1000)
+
+
+def _lock_tables(connection: sa.Connection, contended: list[str]) -> None:
+    """Lock the axis's tables, first those that have made an earlier attempt give way.
+
+    The transaction that held such a table was waiting for another one, which was locked already.
+    """
+    from axis.store.tables import METADATA
+
+    names = sorted(METADATA.tables.keys() & sa.inspect(connection).get_table_names())
+    connection.exec_driver_sql(f"set local lock_timeout = {_LOCK_TIMEOUT_MS}")
+    for name in dict.fromkeys((*reversed(contended), *names)):
+        contended.append(name)
+        connection.exec_driver_sql(f'lock table "{name}" in access exclusive mode')
+        contended.pop()
 
 
 def downgrade_schema(engine: sa.Engine, revision: str) -> None:
