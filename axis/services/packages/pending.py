@@ -146,6 +146,7 @@ class PackageResubmitter:
         last: AbstractIncomingMessage | None = None
         packages: list[IntakeNotice] = []
         unreadable: list[bytes] = []
+        unrecorded: list[bytes] = []
         for _ in range(parked):
             if (message := await take_message(channel, PARKED_QUEUE)) is None:
                 break
@@ -157,19 +158,23 @@ class PackageResubmitter:
                 continue
             if isinstance(notice, IntakeNotice):
                 packages.append(notice)
+                unrecorded.append(message.body)
             elif isinstance(notice, DeliveryNotice):
                 log.warning(
                     "a parked delivery notification will be republished later",
                     extra={"delivery": str(notice.delivery_id)},
                 )
-        await asyncio.to_thread(self._record_set_aside, packages)
-        # Published again, not requeued: RabbitMQ 4 drops messages that return here too often.
-        publisher = NoticePublisher(channel, window=self.amqp.publish_window, timeout_s=10)
-        results = await publisher.publish_all(("", PARKED_QUEUE, body) for body in unreadable)
-        if any(results):
-            raise BusUnavailableError(reason="the parking queue is not accepting messages")
-        if last is not None:
-            await last.ack(multiple=True)
+        try:
+            await asyncio.to_thread(self._record_set_aside, packages)
+            unrecorded.clear()
+        finally:
+            # Published again, not requeued: RabbitMQ 4 drops messages that return here too often.
+            publisher = NoticePublisher(channel, window=self.amqp.publish_window, timeout_s=10)
+            kept = (("", PARKED_QUEUE, body) for body in (*unrecorded, *unreadable))
+            if any(await publisher.publish_all(kept)):
+                raise BusUnavailableError(reason="the parking queue is not accepting messages")
+            if last is not None:
+                await last.ack(multiple=True)
         self._unreadable = len(unreadable)
 
     def _has_due_package(self, now: datetime) -> bool:

@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 from uuid import UUID
 
 import pytest
+import sqlalchemy as sa
 
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import IntakeNotice, encode_notice
@@ -14,6 +15,7 @@ from axis.services.packages.pending import (
     MAX_AUTOMATIC_RETRIES,
     WORKER_ENDED_CAUSE,
     PackageResubmitter,
+    take_message,
 )
 from axis.store.engine import transaction
 from axis.store.pending_packages import (
@@ -118,6 +120,23 @@ async def test_packages_leave_the_parking_queue_and_what_is_no_notice_stays(
     assert (found.notice.package_id, found.cause) == (notice.package_id, WORKER_ENDED_CAUSE)
     assert await resubmission(axis).run_round() == 1
     assert await queue_depth(axis, PARKED_QUEUE) == 1
+
+
+@pytest.mark.fresh_database
+async def test_a_parked_package_is_not_returned_to_its_queue_while_writes_fail(axis_on_postgresql):
+    """RabbitMQ 4 counts such returns, and drops a message after twenty of them."""
+    axis = axis_on_postgresql
+    await park(axis, encode_notice(await promised(axis)))
+    with transaction(axis.engine) as connection:
+        connection.exec_driver_sql("alter table unjudged_package add check (false) not valid")
+    for _ in range(25):
+        async with open_connection(axis.settings.amqp.url, name="test") as broker:
+            with pytest.raises(sa.exc.IntegrityError):
+                await resubmission(axis).record_parked(await open_channel(broker, confirms=True))
+        await until_depth(axis, PARKED_QUEUE, 1)
+    async with open_connection(axis.settings.amqp.url, name="test") as broker:
+        message = await take_message(await open_channel(broker, confirms=False), PARKED_QUEUE)
+    assert not message.redelivered
 
 
 @pytest.mark.parametrize("accepted_before", [True, False])
