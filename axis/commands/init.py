@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import print_message
+from axis.commands.support.output import print_message, print_refusal
 from axis.commands.support.session import CommandSession
 
 
@@ -33,6 +33,7 @@ def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
       axis init --wait 120
       axis init --check
     """
+    from axis.operations.alerts.targets import iter_setting_problems
     from axis.operations.embedded.lease import is_keeper_running
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.initialization import initialize_installation
@@ -43,7 +44,11 @@ def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
     settings = session.settings
     if check:
         validate_settings(settings, session.adapters, "serve")
-        print_message("the settings are valid")
+        problems = [error for _, error in iter_setting_problems(settings.alerts)]
+        for problem in problems:  # the axis still starts, and reports them to the other recipients
+            print_refusal(problem.refusal, session.lang)
+        if not problems:
+            print_message("the settings are valid")
         return
     if not is_keeper_running(settings.path("rabbitmq")):
         settings = session.load_configured_settings()  # The saved broker address is outdated.

@@ -40,6 +40,14 @@ _INTAKE_STOPPED: Final = frozenset(
     {"doctor.peer-delayed", "doctor.peer-down", "doctor.system-quiet"}
 )
 _LEDGER_STOPPED: Final = _INTAKE_STOPPED | {"doctor.witness-late", "notary.cosigners-overdue"}
+_PROCESSES_WAITING: Final = _LEDGER_STOPPED | {
+    *("doctor.no-consumer", "doctor.process-away", "doctor.notary-behind"),
+    *("doctor.backlog", "doctor.packages-unjudged", "doctor.untold"),
+}
+_OFFICES_AWAY: Final = frozenset(
+    {"doctor.most-disconnected", "doctor.systems-disconnected", "doctor.system-unreached"}
+    | {"doctor.system-not-fetching"}
+)
 #: What only seems to be late or expired while the clock is wrong.
 _CLOCK_WRONG: Final = frozenset(
     {"clock.disagrees"}
@@ -48,6 +56,7 @@ _CLOCK_WRONG: Final = frozenset(
     | {"doctor.backup-overdue", "doctor.system-quiet", "doctor.system-not-fetching"}
     | {"doctor.system-unreached", "doctor.systems-disconnected", "doctor.most-disconnected"}
     | {"doctor.certificate-ends", "doctor.certificate-urgent", "doctor.token-ends"}
+    | {"doctor.tls-expired"}
     | {"doctor.list-stale", "doctor.list-ended", "doctor.path-invalid", "doctor.policy-ends"}
     | {"certificate.list-not-fetched", "certificate.answer-not-fetched"}
 )
@@ -105,7 +114,7 @@ STAGES: Final = (
     ("doctor.disk", "doctor.disk-full"),
     ("doctor.backup-disk", "doctor.backup-unreachable"),
     ("doctor.list-stale", "doctor.list-ended", "doctor.list-absent"),
-    ("doctor.certificate-ends", "doctor.certificate-urgent"),
+    ("doctor.certificate-ends", "doctor.certificate-urgent", "doctor.tls-expired"),
     (
         *("doctor.system-quiet", "doctor.system-not-fetching", "doctor.system-failing"),
         *("doctor.system-unreached", "doctor.urgent-waiting"),

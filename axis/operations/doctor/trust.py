@@ -59,6 +59,7 @@ from axis.trust.values import SignaturePolicy
 
 #: The certificate with which nginx serves the gateway, as installed by the guides.
 TLS_CHAIN: Final = Path("/etc/axis/tls/chain.pem")
+_GATEWAY_CERTIFICATE: Final = "[gateway] tls_certificate"
 _DAY: Final = timedelta(days=1)
 #: The maximum number of certificates to report individually; ``axis cert expiring`` lists all.
 _MAX_FINDINGS: Final = 50
@@ -93,6 +94,11 @@ def check_certificates(context: CheckContext, findings: CheckFindings) -> None:
     ]
     for subject, name, end in [*ends, *_list_file_certificates(context)]:
         if end > horizon or len(findings.troubles) >= _MAX_FINDINGS:
+            continue
+        if end <= now and name in {_GATEWAY_CERTIFICATE, str(TLS_CHAIN)}:
+            findings.add(
+                AxisError("doctor.tls-expired", name=name, time=end.isoformat(), mark=f"{name} 0 d")
+            )
             continue
         left = (end - now) // _DAY
         stage = _find_warning_threshold(days, left)
@@ -182,7 +188,7 @@ def _list_file_certificates(context: CheckContext) -> list[tuple[str, str, datet
     ]
     is_proxied = settings.gateway.proxies and os.access(TLS_CHAIN, os.R_OK)
     for name, key in (
-        (settings.gateway.tls_certificate, "[gateway] tls_certificate"),
+        (settings.gateway.tls_certificate, _GATEWAY_CERTIFICATE),
         (str(TLS_CHAIN) if is_proxied else "", str(TLS_CHAIN)),
         (settings.evidence.certificate, "[evidence] certificate"),
     ):

@@ -175,6 +175,7 @@ def test_an_expired_revocation_list_does_not_hide_a_revoked_certificate() -> Non
         ("certificate-ends chain.pem 60 d", "certificate-ends chain.pem 30 d", True),
         ("certificate-ends chain.pem 30 d", "certificate-ends chain.pem 60 d", False),
         ("certificate-ends chain.pem 30 d", "certificate-urgent chain.pem 7 d", True),
+        ("certificate-urgent chain.pem 7 d", "tls-expired chain.pem 0 d", True),
         ("token-ends a1 30 d", "token-ends a1 7 d", True),
         ("token-ends a1 30 d", "token-ends b2 7 d", False),
         ("system-unreached xa", "urgent-waiting xa", True),

@@ -10,6 +10,7 @@ from uuid import uuid4
 
 import pytest
 import sqlalchemy as sa
+from msgspec import structs
 from msgspec.structs import replace
 
 from axis.broker.notices import IntakeNotice
@@ -172,6 +173,9 @@ def test_expiring_certificates_and_revocation_lists_are_found_in_time(axis: Inst
     assert codes(settings, "tokens", now=later(left - 40)) == ["doctor.token-ends"]
     urgent = codes(settings, "certificates", now=later(left - 3))
     assert "doctor.certificate-urgent" in urgent
+    gateway = structs.replace(settings.gateway, tls_certificate=str(next(folder.glob("anchors/*"))))
+    expired = codes(structs.replace(settings, gateway=gateway), "certificates", now=later(365 * 40))
+    assert expired.count("doctor.tls-expired") == 1
     write_crls(folder, now=now(), days=30)
     assert codes(settings, "revocation", now=later(29.8)) == ["doctor.list-stale"]
     assert codes(settings, "revocation", now=later(31)) == ["doctor.list-ended"]
