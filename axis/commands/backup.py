@@ -115,8 +115,11 @@ def verify(session: CommandSession, recovery_key: Path | None = None) -> None:
         time = at.astimezone(VIETNAM_TIMEZONE).isoformat()
         print_message("the restored database has all commits up to {time}", time=time)
 
-    if key := recovery_key and read_recovery_key(recovery_key):
-        with (folder := _open_backup(session)[0]).open_files():
+    key = None
+    if recovery_key:
+        folder = _open_backup(session)[0]
+        key = read_recovery_key(recovery_key, folder.path)
+        with folder.open_files():
             check_recovery_key(folder.path, key)  # a wrong key is no failed verification
     with _run_step(session, "verification") as opened:
         name = verify_generation(*opened, report_end=print_end, recovery_key=key)
@@ -160,7 +163,7 @@ def change_key(
     if not output and is_output_discarded():
         raise click.MissingParameter(param_hint="--output", param_type="option")
     folder, config = _open_backup(session)
-    old = recovery_key and keys.read_recovery_key(recovery_key)
+    old = recovery_key and keys.read_recovery_key(recovery_key, folder.path)
     used = keys.check_key_change(folder, old)
     if used and not old:
         print_message(

@@ -74,7 +74,7 @@ def restore(
         data=data_folder,
         is_drill=drill,
         is_trusted=trust_settings,
-        recovery_key=recovery_key and read_recovery_key(recovery_key),
+        recovery_key=recovery_key and read_recovery_key(recovery_key, folder),
     )
     settings = plan.backup.settings
     print_message(

@@ -6,6 +6,7 @@ import os
 import re
 import stat
 from contextlib import suppress
+from operator import attrgetter
 from pathlib import Path
 from typing import Final
 
@@ -18,7 +19,7 @@ from axis.formats.bounded import read_file
 from axis.formats.forms import edit_settings
 from axis.ledger.saved_text import restore_saved_text
 from axis.operations.backup import files
-from axis.operations.backup.folder import EXPOSURE_RECORD, BackupFolder, act_in_parent
+from axis.operations.backup.folder import EXPOSURE_RECORD, BackupFolder, act_in_parent, find_writer
 from axis.operations.backup.share import record_outcome
 from axis.operations.backup.versions import (
     RecoveryKey,
@@ -39,13 +40,26 @@ _SECRET_PATTERN: Final = re.compile(
 )
 
 
-def read_recovery_key(path: Path) -> RecoveryKey:
-    """Read a key file, which may have been typed from paper, or raise ``backup.key-invalid``."""
-    text = re.sub(r"#.*|[\W_]", "", restore_saved_text(read_file(path))).upper()
-    for typed in re.findall(r"AGESECRETKEY[1IL](.{58})", text):
+def read_recovery_key(path: Path, backup: Path | None = None) -> RecoveryKey:
+    """Read a key file, which may have been typed from paper. Of several keys, ``backup`` selects.
+
+    Raises:
+        AxisError: ``backup.key-invalid``: the file has no key.
+        AxisError: ``backup.key-ambiguous``: it has several, and ``backup`` is not given.
+    """
+    text, keys = re.sub(r"#.*|[\W_]", "", restore_saved_text(read_file(path))).upper(), {}
+    for typed in re.findall(r"AGESECRETKEY[1IL](?=(.{58}))", text):
         with suppress(pyrage.IdentityError):  # the key includes a checksum
-            return RecoveryKey.from_str(f"AGE-SECRET-KEY-1{typed.translate(_LOOKALIKES)}")
-    raise AxisError("backup.key-invalid", path=str(path))
+            key = RecoveryKey.from_str(f"AGE-SECRET-KEY-1{typed.translate(_LOOKALIKES)}")
+            keys[compute_key_id(str(key.to_public()))] = key
+    if len(keys) > 1 and backup:
+        with act_as(find_writer(backup / "files")):
+            newest_first = sorted(list_all_versions(backup), key=attrgetter("name"), reverse=True)
+        used = (key_id for key_id in map(get_key_id, newest_first) if key_id in keys)
+        return keys[next(used, min(keys))]
+    if len(keys) != 1:
+        raise AxisError("backup.key-ambiguous" if keys else "backup.key-invalid", path=str(path))
+    return keys.popitem()[1]
 
 
 def provide_recovery_key(

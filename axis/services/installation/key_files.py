@@ -43,7 +43,7 @@ def write_key_file(path: Path, content: bytes) -> None:
 
     Raises:
         AxisError: ``ledger.key-exists``: the file already exists.
-        AxisError: ``ledger.key-unreadable``: the file cannot be created.
+        AxisError: ``ledger.key-unreadable``: the file cannot be created. Its text says so.
     """
     try:
         with open_durably(path, mode=0o600, is_exclusive=True) as file:
@@ -51,7 +51,9 @@ def write_key_file(path: Path, content: bytes) -> None:
     except FileExistsError as error:
         raise AxisError("ledger.key-exists", path=str(path)) from error
     except OSError as error:
-        raise AxisError("ledger.key-unreadable", path=str(path), reason=error.strerror) from error
+        raise AxisError(
+            "ledger.key-unreadable", problem="key.unwritable", path=str(path), reason=error.strerror
+        ) from error
 
 
 def replace_private_file(path: Path, content: bytes) -> None:

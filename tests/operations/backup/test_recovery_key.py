@@ -16,7 +16,7 @@ import pytest
 from axis.commands import setup
 from axis.errors import AxisError
 from axis.operations.backup import generations
-from axis.operations.backup.recovery_key import read_recovery_key
+from axis.operations.backup.recovery_key import provide_recovery_key, read_recovery_key
 from axis.operations.backup.versions import VersionWriter
 from axis.operations.doctor.runner import run_checks
 from axis.operations.setup import machine, upgrade
@@ -53,6 +53,27 @@ def flip_bit(path: Path, at: int) -> None:
     content = bytearray(path.read_bytes())
     content[at % len(content)] ^= 1
     path.write_bytes(content)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_the_backup_selects_its_key_from_a_file_with_several(site, order):
+    old = change_key(site, "old")
+    assert site.run("backup") == "ok"
+    new = change_key(site, "new", "--recovery-key", old)
+    (both := site.root / "both").write_text("".join(p.read_text() for p in (old, new)[::order]))
+    assert site.run("backup", "verify", "--recovery-key", both) == "ok"
+    assert site.run("backup", "key", "--yes", "--output", both) == "backup.key-ambiguous"
+    lose_machine(site)
+    assert restore(site, both) == "ok"
+
+
+def test_a_key_file_that_cannot_be_written_changes_nothing(site):
+    before, target = site.config.read_bytes(), Path("/sys/recovery.key")
+    with pytest.raises(AxisError) as refused:
+        provide_recovery_key(target, site.settings)
+    assert refused.value.facts["problem"] == "key.unwritable"
+    assert site.run("backup", "key", "--yes", "--output", target) == refused.value.code
+    assert site.config.read_bytes() == before
 
 
 def test_only_the_recovery_key_opens_a_backup_that_began_unencrypted(site, monkeypatch):
