@@ -100,11 +100,14 @@ def act_as(account: struct_passwd | None) -> Iterator[None]:
         yield
         return
     before = os.geteuid(), os.getegid(), os.getgroups()
+    home = os.environ.get("HOME")
     try:
         _switch_ids(account.pw_uid, account.pw_gid, _list_groups(account))
+        os.environ["HOME"] = account.pw_dir  # libpq fails if it may not look for certificates there
         yield
     finally:
         _switch_ids(*before)
+        os.environ["HOME"] = home or get_account(*before[:2]).pw_dir
 
 
 def act_as_owner(folder: Path | None, *others: Path | None) -> AbstractContextManager[None]:
