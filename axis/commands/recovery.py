@@ -66,7 +66,7 @@ def status(
         review_credentials,
         summarize_credentials,
     )
-    from axis.services.recovery.items import list_items
+    from axis.services.recovery.items import describe_lost_content, list_items
 
     session: CommandSession = context.obj
     if stop := find_rollback(session.engine, session.settings):
@@ -76,6 +76,7 @@ def status(
         print_gap(gap)
     items = list_items(session.engine, session.settings, with_closed=with_closed)
     engine, settings = session.engine, session.settings
+    lost = describe_lost_content(engine, items)
     if stop or credentials:
         rows = review_credentials(engine, settings, datetime.now(UTC), with_closed=with_closed)
     else:
@@ -91,7 +92,7 @@ def status(
         for item in items:
             period = gaps.get(item.log or 0)
             times = {"since": period and period.since, "until": period and period.until}
-            print_json_object(item._asdict() | times)
+            print_json_object(item._asdict() | times | lost.get(item.subject, {}))
     elif items:
         steps = {
             "system": translate("Ask its administrator to resubmit the packages of the period."),
@@ -103,8 +104,9 @@ def status(
         print_table(
             (*names, translate("next step")),
             [
-                (str(i.id), i.kind, i.system_id, str(i.log or ""), i.subject, step)
+                (str(i.id), i.kind, i.system_id, str(i.log or ""), subject or i.subject, step)
                 for i in items
+                for subject in [", ".join(filter(None, lost.get(i.subject, {}).values()))]
                 for step in [f"{i.closed_by}: {i.why}" if i.closed_at else steps[i.kind]]
             ],
         )

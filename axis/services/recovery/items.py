@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, Final
 from uuid import NAMESPACE_URL, UUID, uuid4, uuid5
 
@@ -18,7 +18,9 @@ from axis.settings import Settings
 from axis.store.bodies import open_configured_body_store
 from axis.store.deliveries import list_package_deliveries
 from axis.store.detached_attachments import select_detached_attachments
+from axis.store.directory import find_office_names
 from axis.store.engine import open_read_connection, transaction
+from axis.store.packages import find_packages
 from axis.store.recovery import (
     ItemKind,
     RecoveryItem,
@@ -73,6 +75,26 @@ def list_items(
         items = select_items(connection, system_id=system_id, with_closed=with_closed)
     missing = set(map(str, find_missing_digests(engine, settings, items)))
     return [i for i in items if i.kind != ItemKind.CONTENT or i.closed_at or i.subject in missing]
+
+
+def describe_lost_content(
+    engine: sa.Engine, items: Sequence[RecoveryItem]
+) -> dict[str, dict[str, str | None]]:
+    """Return the number and the sender of each package without content, by its item's subject."""
+    ids = [UUID(item.subject) for item in items if item.kind == ItemKind.CONTENT]
+    with open_read_connection(engine) as connection:
+        packages = find_packages(connection, ids)
+        codes = {package.sender or "" for package in packages.values()}
+        names = find_office_names(connection, codes, at=datetime.now(UTC))
+    return {
+        str(key): {
+            "sign": package.sign or package.document_id,
+            "status_code": package.status_code,
+            "sender": package.sender,
+            "sender_name": names.get(package.sender or ""),
+        }
+        for key, package in packages.items()
+    }
 
 
 def find_missing_digests(
