@@ -204,6 +204,27 @@ def repair(session: CommandSession) -> None:
     repair_backup(*_open_backup(session))
 
 
+@backup.command
+@click.pass_obj
+@prepare_process()
+def compare(session: CommandSession) -> None:
+    """Stop the axis if the backup has a later history than this machine, as after a snapshot.
+
+    The command writes nothing to the backup. The systemd units run it before they start.
+
+    \b
+    Examples:
+      axis backup compare
+      AXIS_BACKUP_PATH=/srv/backup axis backup compare
+    """
+    from axis.operations.backup.share import compare_with_share
+    from axis.settings import load_settings
+
+    config = session.find_settings_file()
+    if (settings := load_settings(config)).backup.path:
+        compare_with_share(settings, config)
+
+
 @contextmanager
 def _run_step(session: CommandSession, step: str) -> Iterator[tuple[BackupFolder, Path | None]]:
     from axis.operations.backup.share import record_outcome

@@ -335,12 +335,21 @@ def _translate_database_error(engine: sa.Engine, error: DBAPIError) -> None:
         raise build_unavailable_error(engine, error) from error
 
 
+def list_database_servers(url: sa.URL) -> list[tuple[str, str]]:
+    """Return the host and port of each server in a PostgreSQL URL, including those in its query."""
+    _, given = url.get_dialect()().create_connect_args(url)
+    hosts = str(given.get("host") or "").split(",")
+    ports = str(given.get("port") or "").split(",")
+    ports = ports if ports[1:] else ports * len(hosts)
+    return [(host, port or "5432") for host, port in zip(hosts, ports, strict=False)]
+
+
 def build_unavailable_error(engine: sa.Engine, error: DBAPIError) -> DatabaseUnavailableError:
     """Convert a driver error. A failure to connect also names the address and has a remedy."""
     reason, url = describe_database_error(error), engine.url
     if not re.match("connection (failed|is bad|timeout)|failed to resolve", str(error.orig)):
         return DatabaseUnavailableError(reason=reason)
-    hosts = url.normalized_query.get("host") or [f"{url.host or 'localhost'}:{url.port or 5432}"]
+    hosts = [f"{host or 'localhost'}:{port}" for host, port in list_database_servers(url)]
     return DatabaseUnavailableError(
         problem=find_connection_problem(reason, "store.not-running"),
         server="PostgreSQL",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 from uuid import UUID
 
 import sqlalchemy as sa
@@ -26,6 +26,12 @@ from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.ledger import LEDGER_CHECKPOINT
 from axis.store.tables.peers import PEER_SEND
 from axis.store.tables.recovery import LEDGER_HOLDER, RECOVERY_ITEM
+
+#: It returns a PostgreSQL cluster's system identifier, followed by the server's address.
+SERVER_IDENTITY_QUERY: Final = (
+    "select format('%s (%s, port %s)', system_identifier, "
+    "coalesce(host(inet_server_addr()), 'local'), current_setting('port')) from pg_control_system()"
+)
 
 
 class ItemKind(StrEnum):
@@ -68,6 +74,17 @@ def find_position_before(connection: sa.Connection, at: datetime) -> tuple[int, 
     query = sa.select(c.log, c.size).where(c.signed_at <= at).order_by(c.log.desc(), c.size.desc())
     row = connection.execute(query.limit(1)).first()
     return (row.log, row.size) if row else (0, 0)
+
+
+def identify_server(connection: sa.Connection) -> str:
+    """Return the result of :data:`SERVER_IDENTITY_QUERY`."""
+    return str(connection.scalar(sa.text(SERVER_IDENTITY_QUERY)))
+
+
+def find_server_start(connection: sa.Connection) -> datetime | None:
+    """Return when PostgreSQL was started, or None for SQLite."""
+    query = sa.select(sa.func.pg_postmaster_start_time())
+    return connection.scalar(query) if connection.dialect.name == "postgresql" else None
 
 
 def insert_items(connection: sa.Connection, items: Sequence[RecoveryItem]) -> None:

@@ -103,6 +103,13 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "doctor.witness-late": frozenset({"notary.cosigners-overdue"}),
     # The national axis returns the lost packages of local senders before these resubmit them.
     "recovery.items-open": frozenset({"doctor.peer-held", "doctor.peer-further-failure"}),
+    "doctor.tls-expired": _INTAKE_STOPPED | _OFFICES_AWAY,
+    "store.unavailable": _PROCESSES_WAITING | {"doctor.process-failed", "doctor.relay-failed"},
+    **dict.fromkeys(
+        ("notary.backup-ahead", "notary.backup-forked"),
+        _PROCESSES_WAITING
+        | {"doctor.backup-overdue", "doctor.slot-behind", "doctor.commits-blocked"},
+    ),
     "notary.restored": _LEDGER_STOPPED,
     "notary.rewritten": _LEDGER_STOPPED,
     "notary.rolled-back": _LEDGER_STOPPED,

@@ -45,6 +45,7 @@ def create_generation(backup: BackupFolder, config: Path | None) -> str:
     Raises:
         AxisError: the axis is stopped. Its database must not displace complete generations.
     """
+    postgresql.require_same_cluster(backup)
     require_current_database(backup, config)
     with backup.open_generations() as generations:
         # Only a complete generation gets a name. The next run clears what a crash leaves here.

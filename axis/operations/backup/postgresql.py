@@ -11,24 +11,28 @@ import signal
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 import sqlalchemy as sa
+from psycopg import pq
 
 from axis import VIETNAM_TIMEZONE
 from axis.durable import write_durably
 from axis.errors import AxisError
+from axis.operations.backup.confirmation import LOOPBACK
 from axis.operations.backup.folder import ROOT_ACCOUNT, TIMESTAMP_FORMAT, BackupFolder
-from axis.operations.backup.wal import WalSnapshot
+from axis.operations.backup.wal import WalEnd, WalSnapshot, read_wal_end
 from axis.privileges import act_as, is_root
 from axis.services.installation.resources import ping_database, use_database
-from axis.store.engine import open_read_connection, parse_database_url
+from axis.store.checks import BACKUP_SLOT
+from axis.store.engine import list_database_servers, open_read_connection, parse_database_url
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.recovery import find_last_replayed_commit
+from axis.store.recovery import SERVER_IDENTITY_QUERY, find_last_replayed_commit, identify_server
 
 _LOCALE_PATTERN: Final = re.compile(r'(?:initialized with LC_\w+|parameter "lc_\w+":) "(.+?)"')
 #: The private server has no network port, and talks to no other server.
@@ -37,11 +41,89 @@ _PRIVATE_OPTIONS: Final = (
     *("synchronous_standby_names=", "logging_collector=off", "recovery_target_action=promote"),
     *("archive_cleanup_command=", "recovery_end_command=", "recovery_target_timeline=latest"),
 )
+#: The beginnings of the URL's options that the tools share. Others could direct their account.
+_CONNECTION_OPTIONS: Final = ("ssl", "channel_binding", "gssencmode", "target_session_attrs")
+#: The end of a query for the backup's replication slot.
+SLOT: Final = f"from pg_replication_slots where slot_name = '{BACKUP_SLOT}'"
+_POSITION_QUERY: Final = (
+    "select system_identifier, pg_walfile_name(flushed), flushed - '0/0', "  # noqa: S608
+    f"(select restart_lsn - '0/0' {SLOT} and wal_status <> 'lost') "
+    "from pg_control_system(), pg_current_wal_flush_lsn() as flushed"
+)
 
 
 def run_query(backup: BackupFolder, statement: str) -> str:
     """Run a statement over the backup's connection, and return the rows as text."""
     return _run(backup, "*", "psql", "-XAtw", "-d", "postgres", "-c", statement)
+
+
+def build_connection_variables(
+    database_url: str, *, is_local: bool | None = None
+) -> dict[str, str]:
+    """Return the variables with which PostgreSQL's tools reach the server of a URL.
+
+    A local server is reached through its socket, where the database's account needs no password.
+    """
+    url = parse_database_url(database_url)
+    hosts, ports = zip(*list_database_servers(url), strict=True)
+    variables = {"PGPORT": ",".join(ports)}
+    if not (hosts[0] in ("", *LOOPBACK) and not hosts[1:] if is_local is None else is_local):
+        variables["PGHOST"] = ",".join(hosts)
+    for option in pq.Conninfo.get_defaults():
+        name = option.keyword.decode()
+        if option.envvar and name in url.query and name.startswith(_CONNECTION_OPTIONS):
+            variables[option.envvar.decode()] = url.normalized_query[name][-1]
+    return variables
+
+
+def require_same_cluster(backup: BackupFolder, query: Callable[[str], str] | None = None) -> None:
+    """Raise ``backup.other-server`` unless the tools reach the cluster of ``[database] url``."""
+    if backup.sqlite:
+        return
+    url = backup.settings.database_url
+    with (
+        act_as(backup.service),
+        use_database(url) as engine,
+        open_read_connection(engine) as connection,
+    ):
+        expected = identify_server(connection)
+    got = (query or partial(run_query, backup))(SERVER_IDENTITY_QUERY).strip()
+    if got.split()[0] != expected.split()[0]:
+        raise AxisError("backup.other-server", expected=expected, got=got)
+
+
+def has_other_wal(backup: BackupFolder) -> bool:
+    """Return whether the backup has WAL of this cluster that the server has never written.
+
+    WAL that the server no longer has cannot be compared, and neither can that of a timeline which a
+    failover has ended.
+    """
+    with act_as(backup.database_account):
+        if not any(backup.wal.glob("[0-9]*[!Z]")):
+            return False
+        # A running receiver has passed this comparison, and a standby may just be behind.
+        if run_query(backup, f"select pg_is_in_recovery() or (select active {SLOT})") == "t\n":
+            return False
+        if (end := read_wal_end(backup.wal)) is None:
+            return False
+        system_id, segment, flushed, kept = run_query(backup, _POSITION_QUERY).strip().split("|")
+        timeline = int(segment[:8], 16)
+        if int(system_id) % (1 << 64) != end.system_id or timeline > end.timeline:
+            return False
+        if timeline < end.timeline or end.position > int(flushed):
+            return True
+        is_kept = bool(kept) and int(kept) // end.segment_bytes <= end.start // end.segment_bytes
+        return is_kept and _has_written_otherwise(backup, end)
+
+
+def _has_written_otherwise(backup: BackupFolder, end: WalEnd) -> bool:
+    """Fetch a segment from the server, and return whether it differs from the backup's end."""
+    with tempfile.TemporaryDirectory(prefix="axis-compare-", dir="/tmp") as name:
+        with Path(name, end.name_segment(-1)).open("wb") as file:
+            file.truncate(end.segment_bytes)  # the receiver begins behind its last full segment
+        high, low = divmod(end.position - 1, 1 << 32)
+        _run(backup, "*", "pg_receivewal", "-wn", "--no-sync", "-D", name, f"-E{high:X}/{low:X}")
+        return end.differs_from(Path(name))
 
 
 def create_base_backup(backup: BackupFolder, generation: Path) -> None:
@@ -219,10 +301,8 @@ def _start(
     program = program or max(map(str, root.glob(f"*/bin/{tool}")), default=None)
     if program is None:
         raise AxisError("backup.tool-failed", tool=tool, reason="the program is not installed")
-    account, url = backup.database_account, parse_database_url(backup.settings.database_url)
-    # A local server is reached through its socket, where the account needs no password.
-    is_local = url.host in (None, "localhost", "127.0.0.1", "::1")
-    defaults = {"PGPORT": str(url.port or 5432)} | ({} if is_local else {"PGHOST": str(url.host)})
+    account = backup.database_account
+    defaults = build_connection_variables(backup.settings.database_url)
     environment = defaults | dict(os.environ) | {"HOME": account.pw_dir, "LC_MESSAGES": "C"}
     if is_root():
         options |= {"user": account.pw_uid, "group": account.pw_gid, "extra_groups": []}

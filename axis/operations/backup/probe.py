@@ -9,10 +9,15 @@ import json
 import os
 import signal
 import sys
+from contextlib import suppress
 from pathlib import Path
 
+_NEW_SHARE = "create the subfolder `files`, and run `axis setup`"
 
-def examine_folder(folder: Path, mount: str, *, is_writer: bool) -> dict[str, object]:
+
+def examine_folder(
+    folder: Path, mount: str, *, is_writer: bool, is_reader: bool = False
+) -> dict[str, object]:
     """Return the fields of ``ShareStatus``. ``mount`` is set if the folder has been used before."""
     files, real = folder / "files", folder.resolve()
     missing = _list_mount_points("/etc/fstab") - _list_mount_points("/proc/self/mounts") - {"/"}
@@ -20,13 +25,15 @@ def examine_folder(folder: Path, mount: str, *, is_writer: bool) -> dict[str, ob
     if is_missing or any(map(real.is_relative_to, missing)):
         return {"problem": "the backup server is not mounted"}
     if mount and not files.exists():
-        return {"problem": "the folder has no backup; if its server was replaced, run `axis setup`"}
+        return {"problem": "the folder has no backup; if its server was replaced, " + _NEW_SHARE}
     disk = os.statvfs(folder)
     # systemd shows all services but the backup's a read-only view of the folder.
     is_sandboxed = not is_writer and bool(disk.f_flag & os.statvfs("/").f_flag & os.ST_RDONLY)
     # The backup takes over a folder with another machine's user IDs only after this probe.
     is_own = files.exists() and files.stat().st_uid == os.getuid()
-    if not is_sandboxed and (is_own or (files.exists() and os.getuid() and not is_writer)):
+    if not (is_sandboxed or is_reader) and (
+        is_own or (files.exists() and os.getuid() and not is_writer)
+    ):
         with (files / ".probe").open("wb", buffering=0) as file:
             file.write(b"axis\n")
             os.fsync(file.fileno())
@@ -35,7 +42,20 @@ def examine_folder(folder: Path, mount: str, *, is_writer: bool) -> dict[str, ob
         "is_sandboxed": is_sandboxed,
         "free_bytes": disk.f_bavail * disk.f_frsize,
         "done_at": {path.stem: path.stat().st_mtime for path in files.glob("*.done")},
+        "history": _read_history(files) if is_reader and is_own else {},
     }
+
+
+def _read_history(files: Path) -> dict[str, object]:
+    """Return the fields of ``SavedHistory``."""
+    paths = files.glob("signed/[0-9][0-9][0-9][0-9]")
+    history: dict[str, object] = {
+        "checkpoints": {path.name: path.read_text("utf-8", "replace") for path in paths}
+    }
+    with suppress(FileNotFoundError, ValueError, KeyError, TypeError):
+        manifest = json.loads((files / "manifest.json").read_bytes())
+        history["copied_at"] = float(manifest["started_at"])
+    return history
 
 
 def _list_mount_points(table: str) -> set[str]:
@@ -53,6 +73,7 @@ if __name__ == "__main__":
         os.setgid(gid)
         os.setuid(uid)
     try:
-        json.dump(examine_folder(Path(path), known_mount, is_writer=role == "writer"), sys.stdout)
+        roles = {"is_writer": role == "writer", "is_reader": role == "reader"}
+        json.dump(examine_folder(Path(path), known_mount, **roles), sys.stdout)
     except OSError as error:
         json.dump({"problem": error.strerror}, sys.stdout)

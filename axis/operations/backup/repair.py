@@ -6,18 +6,16 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Final
 
 from axis.durable import write_durably
-from axis.operations.backup import files, generations, postgresql
+from axis.operations.backup import generations, postgresql
+from axis.operations.backup.comparison import fetch_revocations
 from axis.operations.backup.folder import INTERRUPTION_MARKER, BackupFolder
+from axis.operations.backup.postgresql import SLOT
 from axis.operations.backup.share import read_failure, record_outcome
 from axis.operations.backup.wal import has_gap
 from axis.privileges import act_as
-from axis.services.recovery.revocations import RECORD_FOLDER, copy_record, list_entries
 from axis.store.checks import BACKUP_SLOT
-
-_SLOT: Final = f"from pg_replication_slots where slot_name = '{BACKUP_SLOT}'"
 
 
 def repair_backup(backup: BackupFolder, config: Path | None) -> None:
@@ -26,7 +24,8 @@ def repair_backup(backup: BackupFolder, config: Path | None) -> None:
     Raises:
         AxisError: the axis is stopped, the backup is another installation's, or a step has failed.
     """
-    _fetch_revocations(backup)
+    fetch_revocations(backup)
+    postgresql.require_same_cluster(backup)
     query = partial(postgresql.run_query, backup)
     # Without a folder for the WAL, nothing would read from a new slot.
     if not backup.sqlite and backup.wal.exists() and is_stream_broken(backup, query):
@@ -58,19 +57,9 @@ def repair_backup(backup: BackupFolder, config: Path | None) -> None:
             attempt.unlink()
 
 
-def _fetch_revocations(backup: BackupFolder) -> None:
-    """Give a machine that was reset to a snapshot the later revocations. The axis applies them."""
-    saved, own = backup.files / RECORD_FOLDER, backup.settings.path(RECORD_FOLDER)
-    with act_as(backup.service):
-        has_keys = backup.settings.path(backup.settings.notary.salt_key).exists()
-        if has_keys and list_entries(saved) - list_entries(own):
-            files.require_same_installation(backup)
-            copy_record(saved, own, is_full=False)
-
-
 def is_stream_broken(backup: BackupFolder, query: Callable[[str], str]) -> bool:
     """Return whether the server has stopped keeping the WAL that would continue the backup's."""
-    row = query(f"select active, pg_walfile_name(restart_lsn - 1) {_SLOT} and wal_status <> 'lost'")
+    row = query(f"select active, pg_walfile_name(restart_lsn - 1) {SLOT} and wal_status <> 'lost'")
     active, _, kept = row.strip().partition("|")
     if active != "f":
         return not active
@@ -86,7 +75,7 @@ def restart_stream(backup: BackupFolder, query: Callable[[str], str]) -> None:
         with act_as(backup.service):
             write_durably(backup.settings.path(INTERRUPTION_MARKER), b"")
         # Without the slot, the receiver cannot write, and a run after a crash repeats these steps.
-        query(f"select pg_drop_replication_slot(slot_name) {_SLOT}")
+        query(f"select pg_drop_replication_slot(slot_name) {SLOT}")
         if any(backup.wal.glob("[0-9]*[!Z]")):
             backup.close_wal()
         # A slot that reserves no WAL yet would lose it in a crash before the next checkpoint.

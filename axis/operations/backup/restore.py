@@ -16,7 +16,7 @@ from functools import partial
 from pathlib import Path
 
 from axis.drill import DrillMarker, build_drill_settings
-from axis.durable import sync_folder, write_durably
+from axis.durable import create_folder, sync_folder, write_durably
 from axis.errors import AxisError
 from axis.operations.backup import confirmation, files
 from axis.operations.backup.drill import open_drill_copy, record_drill, refuse_production
@@ -38,6 +38,8 @@ from axis.privileges import act_as, act_as_owner, can_change, can_replace, find_
 from axis.services.accounts.os_account import has_os_account
 from axis.services.accounts.os_groups import SERVICE_ACCOUNT
 from axis.services.installation.resources import open_body_store, upgrade_database, use_database
+from axis.services.ledger.divergence import DIVERGENCE_RECORD, Divergence, read_divergence
+from axis.services.ledger.signing import get_signer_state_folder
 from axis.services.recovery.stop import record_restore
 from axis.settings import Settings, list_settings_variables, load_settings, parse_settings
 from axis.store.engine import open_read_connection
@@ -312,6 +314,8 @@ def _restore(plan: RestorePlan, report_end: Callable[[datetime], None]) -> bool:
         # 4. The new timeline needs an empty WAL folder and a new generation.
         if not backup.sqlite:
             backup.close_wal()
+    with act_as(backup.service):
+        settings.path(DIVERGENCE_RECORD).unlink(missing_ok=True)
     backup.record_success("database", is_successful=False)
     report_end(end)
     return is_stopped
@@ -340,8 +344,10 @@ def _restore_files(plan: RestorePlan) -> bool:
     """Install the missing files, and return whether the machine had the newest checkpoints."""
     backup = plan.backup
     with backup.open_files():
+        if divergence := read_divergence(backup.settings):
+            _leave_divergence(backup.settings, divergence)
         files.restore_files(backup, lambda name: _locate(backup.settings, name))
-        has_checkpoints = files.restore_checkpoints(backup)
+        has_checkpoints = files.restore_checkpoints(backup) and divergence is None
         files.restore_content(backup)
         if plan.config:
             with act_in_parent(plan.config, backup.service):
@@ -350,6 +356,21 @@ def _restore_files(plan: RestorePlan) -> bool:
                 else:
                     confirmation.write_settings(plan.config, plan.saved_settings, backup.service)
     return has_checkpoints
+
+
+def _leave_divergence(settings: Settings, divergence: Divergence) -> None:
+    """Keep the checkpoints and tiles of this machine's second history apart from the backup's."""
+    aside = settings.path(settings.notary.tiles) / f".before-{divergence.found_at}"
+    for checkpoint in (
+        get_signer_state_folder(settings).glob("[0-9]*") if divergence.is_forked else ()
+    ):
+        if int(checkpoint.name) >= divergence.common[0] and not (aside / "complete").exists():
+            create_folder(aside)
+            with suppress(FileNotFoundError):
+                (aside.parent / checkpoint.name).rename(aside / checkpoint.name)
+            shutil.move(checkpoint, aside / f"{checkpoint.name}.checkpoint")
+    if aside.exists():
+        write_durably(aside / "complete", b"")  # a repeated restore must not move the backup's
 
 
 def _locate(settings: Settings, name: str) -> Path:

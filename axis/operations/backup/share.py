@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pwd
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -12,11 +13,18 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 import msgspec
+import sqlalchemy as sa
 from msgspec.structs import replace
 
 from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.backup import probe
+from axis.operations.backup.comparison import (
+    SavedHistory,
+    compare_history,
+    compare_ledger,
+    keep_other_history,
+)
 from axis.operations.backup.confirmation import LOOPBACK, require_confirmed, write_record
 from axis.operations.backup.folder import (
     ROOT_ACCOUNT,
@@ -26,10 +34,13 @@ from axis.operations.backup.folder import (
 )
 from axis.privileges import act_as, act_as_owner, can_change, find_owner, is_root
 from axis.services.installation.process_failures import describe_crash
+from axis.services.ledger.divergence import read_divergence
 from axis.settings import Settings
 from axis.structs import prepare_struct_type
 
 PROBE_TIMEOUT_S: Final = 20.0
+#: How long a start of the axis waits for the backup, in order to compare with it.
+COMPARISON_TIMEOUT_S: Final = 5.0
 #: In the home: the folder's mount point, and the result of the last attempt to write there.
 _RECORD: Final = ".backup-share"
 #: Killed probes that the kernel still holds. No further one starts until they have ended.
@@ -45,14 +56,23 @@ class ShareStatus(msgspec.Struct, frozen=True):
     is_sandboxed: bool = False  #: this process may not write there, so it has not tried
     free_bytes: int = 0
     done_at: dict[str, float] = {}  #: the time of each step's last success
+    history: SavedHistory = SavedHistory()  #: only a reader gets it
 
 
 def probe_folder(
-    folder: Path, mount: str = "", timeout_s: float = PROBE_TIMEOUT_S, *, is_writer: bool = True
+    folder: Path,
+    mount: str = "",
+    timeout_s: float = PROBE_TIMEOUT_S,
+    *,
+    is_writer: bool = True,
+    is_reader: bool = False,
 ) -> ShareStatus:
-    """Examine a folder in a child process. A thread that hangs could keep this one from exiting."""
+    """Examine a folder in a child process. A thread that hangs could keep this one from exiting.
+
+    A reader writes nothing, and reads the saved history.
+    """
     if folder not in _ABANDONED or _ABANDONED[folder].poll() is not None:
-        role = "writer" if is_writer else "observer"
+        role = "reader" if is_reader else "writer" if is_writer else "observer"
         ids = (os.geteuid(), os.getegid(), *os.getgroups()) if is_root() and os.geteuid() else ()
         words = (sys.executable, "-IS", probe.__file__, str(folder), mount, role, *map(str, ids))
         null = subprocess.DEVNULL
@@ -70,9 +90,56 @@ def probe_folder(
 
 def inspect_share(settings: Settings, timeout_s: float) -> ShareStatus:
     """Return the backup folder's state. A sandboxed process relies on the last recorded write."""
-    known = read_share_record(settings)
-    status = probe_folder(Path(known.path), known.mount, timeout_s, is_writer=False)
+    known, is_diverged = read_share_record(settings), read_divergence(settings) is not None
+    status = probe_folder(
+        Path(known.path), known.mount, timeout_s, is_writer=False, is_reader=is_diverged
+    )
     return replace(status, problem=known.problem) if status.is_sandboxed else status
+
+
+def compare_checkpoints(engine: sa.Engine, settings: Settings) -> None:
+    """Stop the axis if the backup answers promptly, and has a checkpoint of another history."""
+    if settings.backup.path and read_divergence(settings) is None:
+        known = read_share_record(settings)
+        status = probe_folder(Path(known.path), known.mount, COMPARISON_TIMEOUT_S, is_reader=True)
+        compare_ledger(engine, settings, status.history)
+
+
+def compare_with_share(settings: Settings, config: Path | None) -> None:
+    """Compare this machine with its backup, including the WAL, and write nothing there.
+
+    Raises:
+        AxisError: the axis is stopped, or the backup or the database does not answer.
+    """
+    backup, status = _read_share(settings, config, COMPARISON_TIMEOUT_S)
+    if backup is None:
+        raise AxisError(
+            "backup.folder", path=read_share_record(settings).path, reason=status.problem
+        )
+    compare_history(backup, status.history, needs_wal=True)
+
+
+def _read_share(
+    settings: Settings, config: Path | None, timeout_s: float
+) -> tuple[BackupFolder | None, ShareStatus]:
+    """Return the backup if it can be read, without writing to it."""
+    service = _find_service(settings, config)
+    with act_as(service):
+        known = read_share_record(settings)
+        status = probe_folder(Path(known.path), known.mount, timeout_s, is_reader=True)
+    if status.problem:
+        return None, status
+    backup = BackupFolder(Path(known.path), settings, service=service)
+    if not service.pw_uid and backup.files.exists() and (uid := backup.files.lstat().st_uid):
+        raise AxisError("backup.home-owner", path=str(settings.path("")), got=uid)
+    if is_root() and config and can_change(service, config):
+        _require_confirmed(backup, config)
+    backup.config = config
+    return backup, status
+
+
+def _find_service(settings: Settings, config: Path | None) -> pwd.struct_passwd:
+    return find_owner(config, settings.path("")) or find_account("root")
 
 
 def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
@@ -81,17 +148,16 @@ def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
     Raises:
         AxisError: ``backup.folder``: it is missing or not mounted, hangs, or refuses writes.
         AxisError: ``settings.unconfirmed``: the service could direct root through ``config``.
+        AxisError: the backup has a history that this machine lacks. Nothing was written to it.
     """
-    service = find_owner(config, settings.path("")) or find_account("root")
-    with act_as(service):
-        known = read_share_record(settings)
-        status = probe_folder(folder := Path(known.path), known.mount)
-    if backup := None if status.problem else BackupFolder(folder, settings, service=service):
-        if not service.pw_uid and backup.files.exists() and (uid := backup.files.lstat().st_uid):
-            raise AxisError("backup.home-owner", path=str(settings.path("")), got=uid)
-        if is_root() and config and can_change(service, config):
-            _require_confirmed(backup, config)
-        backup.config = config
+    service, known = _find_service(settings, config), read_share_record(settings)
+    backup, status = _read_share(settings, config, PROBE_TIMEOUT_S)
+    if backup:
+        keep_other_history(backup)
+        compare_history(backup, status.history, needs_wal=False)
+        with act_as(service):
+            status = probe_folder(Path(known.path), known.mount)
+    if backup and not status.problem:
         write_record(backup, config)
         create_private_folder(backup.files, service)
     record = replace(known, problem=status.problem, mount=status.mount or known.mount)
@@ -99,7 +165,7 @@ def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
         # The home may be full, and is read-only for the file backup.
         with suppress(OSError), act_as(service):
             write_durably(settings.path(_RECORD), msgspec.json.encode(record))
-    if not backup:
+    if status.problem or not backup:
         raise AxisError("backup.folder", path=known.path, reason=status.problem)
     return backup
 

@@ -9,7 +9,7 @@ import re
 import struct
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 _SEGMENT_PATTERN: Final = "[0-9A-F]" * 24
 _HISTORY_PATTERN: Final = re.compile(rb"(\s*\d+\t[0-9A-F]+/[0-9A-F]+\t.*\n)+\s*")
@@ -37,6 +37,50 @@ def has_gap(folder: Path, generation: Path) -> bool:
     )
     later = {number for number in others if number > first}
     return len(later) < max(later, default=first) - first
+
+
+class WalEnd(NamedTuple):
+    """The last page that a receiver has written."""
+
+    system_id: int  #: of the cluster
+    timeline: int
+    segment_bytes: int
+    start: int  #: the page's position in the log
+    page: bytes  #: without the zeros that follow the log
+
+    @property
+    def position(self) -> int:
+        """The position up to which the log has been received."""
+        return self.start + len(self.page)
+
+    def name_segment(self, offset: int = 0) -> str:
+        """Return the name of the page's segment, or of one at an offset from it."""
+        high, low = divmod(
+            self.start // self.segment_bytes + offset, (1 << 32) // self.segment_bytes
+        )
+        return f"{self.timeline:08X}{high:08X}{low:08X}"
+
+    def differs_from(self, folder: Path) -> bool:
+        """Return whether a folder has other bytes there. Zeros may be holes from a power cut."""
+        segment = _read(folder / f"{self.name_segment()}.partial") or b""
+        other = segment[self.start % self.segment_bytes :]
+        return any(own and own != byte for own, byte in zip(self.page, other, strict=False))
+
+
+def read_wal_end(folder: Path) -> WalEnd | None:
+    """Return the end of the log in a folder, or None if its last page is missing or damaged."""
+    last = max(list_segments(folder), default=None)
+    content = (_read(last) if last else None) or b""
+    if last is None or len(content) < _LONG_HEADER_BYTES:
+        return None
+    system_id, size = struct.unpack_from("=QI", content, _HEADER_BYTES)
+    timeline, high, low = struct.unpack(">III", bytes.fromhex(last.stem))
+    written = content.rstrip(b"\0")
+    offset = max(len(written) - 1, 0) // _PAGE_BYTES * _PAGE_BYTES
+    start = (high << 32) + low * size + offset
+    if size != len(content) or struct.unpack_from("=Q", content, offset + 8) != (start,):
+        return None
+    return WalEnd(system_id, timeline, size, start, written[offset:])
 
 
 class WalSnapshot:

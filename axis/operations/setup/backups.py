@@ -22,6 +22,7 @@ from axis.operations.backup.folder import (
     create_private_folder,
     create_timestamp,
 )
+from axis.operations.backup.postgresql import build_connection_variables, require_same_cluster
 from axis.operations.backup.repair import is_stream_broken, restart_stream
 from axis.operations.backup.share import open_share, probe_folder, read_share_record
 from axis.operations.setup.machine import (
@@ -34,7 +35,12 @@ from axis.operations.setup.machine import (
     run_program,
     start_unit,
 )
-from axis.operations.setup.servers import LocalCluster, find_cluster
+from axis.operations.setup.servers import (
+    LocalCluster,
+    enable_restarts,
+    find_cluster,
+    find_own_cluster,
+)
 from axis.privileges import act_as
 from axis.settings import Settings
 from axis.store.checks import BACKUP_SLOT
@@ -91,9 +97,10 @@ def recommend_mode(settings: Settings) -> list[AxisError]:
 def upgrade_backups(settings: Settings) -> list[AxisError]:
     """Update the units and bound the slot, but keep the mode. Return advice or a failure."""
     try:
+        enable_restarts(settings)
         if is_in_use(settings.path(settings.backup.path)):
             _write_overrides(settings)
-            if cluster := _find_own_cluster(settings):
+            if cluster := find_own_cluster(settings):
                 _bound_slot(cluster)
             run_program("systemctl", "try-restart", "--no-block", "axis-wal")
         if is_successful("systemctl", "is-active", f"{_JOBS[0]}.timer"):
@@ -119,9 +126,12 @@ def build_override(unit: str, folder: Path) -> str:
     if not _PLAIN_PATH.fullmatch(str(folder)):
         raise AxisError("setup.backup-folder", path=str(folder))
     lines = ["[Unit]", f"RequiresMountsFor={folder}", "[Service]"]
-    for line in unit.partition("[Service]")[2].splitlines():
-        if DEFAULT_FOLDER in line:
-            lines += [line.partition("=")[0] + "=", line.replace(DEFAULT_FOLDER, str(folder))]
+    settings = [line.partition("=") for line in unit.partition("[Service]")[2].splitlines()]
+    for key in dict.fromkeys(key for key, _, value in settings if DEFAULT_FOLDER in value):
+        values = (
+            value.replace(DEFAULT_FOLDER, str(folder)) for k, _, value in settings if k == key
+        )
+        lines += [f"{key}={value}" for value in ("", *values)]
     return "\n".join([*lines, ""])
 
 
@@ -148,13 +158,6 @@ def _find_synchronous_cluster(settings: Settings) -> LocalCluster | None:
     return cluster if standbys == [BACKUP_SLOT] else None
 
 
-def _find_own_cluster(settings: Settings) -> LocalCluster | None:
-    """Return the local cluster, unless its settings would also affect other programs."""
-    cluster = find_cluster(settings.database_url)
-    name = parse_database_url(settings.database_url).database
-    return cluster if cluster and cluster.list_databases() == {name} else None
-
-
 def _bound_slot(cluster: LocalCluster) -> None:
     if cluster.query("show max_slot_wal_keep_size") == ["-1"]:
         disk = shutil.disk_usage(Path(cluster.data, "pg_wal"))
@@ -177,10 +180,9 @@ def _query(statement: str) -> str:
 def build_connection_file(database_url: str, *, is_local: bool) -> str:
     """Return the variables for PostgreSQL's tools, as both systemd and root's shell read them."""
     url = parse_database_url(database_url)
-    variables = {"PGPORT": url.port or 5432, "PGHOST": None if is_local else url.host}
-    variables |= {} if is_local else {"PGUSER": url.username, "PGPASSWORD": url.password}
-    variables |= {f"PG{k.upper()}": str(v) for k, v in url.query.items() if k.startswith("ssl")}
-    named = {k: str(v) for k, v in variables.items() if v and re.fullmatch("[A-Z_]+", k)}
+    variables = build_connection_variables(database_url, is_local=is_local)
+    credentials = {} if is_local else {"PGUSER": url.username, "PGPASSWORD": url.password}
+    named = variables | {name: value for name, value in credentials.items() if value}
     return _HEADER + "".join(f"{name}={shlex.quote(value)}\n" for name, value in named.items())
 
 
@@ -189,12 +191,13 @@ def _stream_wal(backup: BackupFolder) -> None:
         url = backup.settings.database_url
         text = build_connection_file(url, is_local=bool(find_cluster(url)))
         write_durably(CONNECTION_FILE, text.encode(), mode=0o600)
+    require_same_cluster(backup, _query)
     run_program("systemctl", "stop", "axis-wal")
     if is_stream_broken(backup, _query):
         restart_stream(backup, _query)
     run_program("systemctl", "enable", "axis-wal")
     start_unit("axis-wal", "restart")
-    if not (cluster := _find_own_cluster(backup.settings)):
+    if not (cluster := find_own_cluster(backup.settings)):
         return
     _bound_slot(cluster)
     cluster.wait_for_backup_stream()

@@ -13,6 +13,8 @@ from pathlib import Path
 from typing import IO, Final
 
 from axis.errors import AxisError
+from axis.operations.alerts.recipients import load_mail_settings
+from axis.operations.alerts.targets import list_alert_targets
 from axis.operations.backup import confirmation
 from axis.operations.backup.folder import create_private_folder
 from axis.privileges import act_as
@@ -116,8 +118,19 @@ def build_unit_error(unit: str, verb: str) -> AxisError:
 
 def is_stopped(settings: Settings) -> bool:
     """Return whether the axis has been restored, and two administrators must resume it."""
+    return find_stop(settings) is not None
+
+
+def find_stop(settings: Settings) -> AxisError | None:
+    """Return why the axis must not sign, if there is a reason."""
     with act_as(pwd.getpwnam("axis")), use_database(settings.database_url) as engine:
-        return find_rollback(engine, settings) is not None
+        return find_rollback(engine, settings)
+
+
+def has_alert_recipients(settings: Settings) -> bool:
+    """Return whether the settings or the console name anybody who receives alerts."""
+    with act_as(pwd.getpwnam("axis")), use_database(settings.database_url) as engine:
+        return bool(list_alert_targets(load_mail_settings(engine, settings).alerts))
 
 
 def run_doctor() -> int:

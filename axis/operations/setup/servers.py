@@ -22,13 +22,14 @@ from axis.operations.backup.confirmation import LOOPBACK
 from axis.operations.doctor.disks import RECORDED_FOLDERS
 from axis.operations.setup.answers import refuse_existing_backup
 from axis.operations.setup.machine import (
+    LOCAL_UNITS,
     build_unit_error,
     is_successful,
     run_program,
     start_unit,
 )
 from axis.settings import Settings
-from axis.store.engine import parse_database_url
+from axis.store.engine import list_database_servers, parse_database_url
 
 _STREAM_TIMEOUT_S: Final = 60
 
@@ -66,19 +67,28 @@ class LocalCluster:
 def find_cluster(database_url: str | None = None) -> LocalCluster | None:
     """Return the local cluster that a URL refers to, or the first one."""
     url = parse_database_url(database_url or "postgresql://localhost")
-    if url.host in LOOPBACK and Path("/usr/bin/pg_lsclusters").exists():
+    servers = [] if url.drivername.startswith("sqlite") else list_database_servers(url)
+    ports = [port for host, port in servers if host in LOOPBACK and len(servers) == 1]
+    if ports and Path("/usr/bin/pg_lsclusters").exists():
         for cluster in map(LocalCluster, run_program("pg_lsclusters", "-h").splitlines()):
-            if not database_url or cluster.port == str(url.port or 5432):
+            if not database_url or cluster.port in ports:
                 return cluster
     return None
 
 
 def create_database(settings: Settings) -> None:
-    """Create a local role and database if they are missing. An unused cluster gets checksums."""
+    """Create a local role and database if they are missing. An unused cluster gets checksums.
+
+    In a cluster that has only this database, the role also gets a changed password.
+    """
     if not (cluster := find_cluster(settings.database_url)):
         return
     url, databases = parse_database_url(settings.database_url), cluster.list_databases()
+    user = sql.Identifier(str(url.username))
     if url.database in databases:
+        if databases == {url.database} and url.password:
+            statement = sql.SQL("set synchronous_commit = local; alter role {} password {}")
+            cluster.query(statement.format(user, url.password).as_string())
         return
     refuse_existing_backup(settings.path(settings.backup.path))
     if not databases and cluster.query("show data_checksums") == ["off"]:
@@ -91,10 +101,26 @@ def create_database(settings: Settings) -> None:
     # Every machine has this locale, and its sort order does not change with the C library.
     statements += "create database {name} owner {user} encoding 'UTF8' locale 'C.UTF-8'"
     statements += " template template0"
-    name, user = sql.Identifier(str(url.database)), sql.Identifier(str(url.username))
+    name = sql.Identifier(str(url.database))
     cluster.query(
         sql.SQL(statements).format(name=name, user=user, password=url.password).as_string()
     )
+
+
+def find_own_cluster(settings: Settings) -> LocalCluster | None:
+    """Return the local cluster, unless its settings would also affect other programs."""
+    cluster = find_cluster(settings.database_url)
+    name = parse_database_url(settings.database_url).database
+    return cluster if cluster and cluster.list_databases() == {name} else None
+
+
+def enable_restarts(settings: Settings) -> None:
+    """Have systemd restart a dedicated cluster after a kill, which Debian's unit does not."""
+    if cluster := find_own_cluster(settings):
+        # PostgreSQL itself recovers if the kernel kills one of its other processes.
+        text = b"[Service]\nRestart=on-failure\nRestartSec=5\nOOMPolicy=continue\n"
+        write_durably(LOCAL_UNITS / f"{cluster.unit}.service.d/axis.conf", text, mode=0o644)
+        run_program("systemctl", "daemon-reload")
 
 
 def record_database_folders(settings: Settings) -> None:

@@ -19,9 +19,11 @@ from axis.ledger.logs import parse_log_number
 from axis.ledger.merkle import compute_root_hash
 from axis.ledger.note import ED25519, VerifierKey, parse_exact_note
 from axis.ledger.tiles import TileNodes
+from axis.services.ledger.divergence import find_open_divergence
 from axis.services.ledger.log_tiles import open_log_tiles
 from axis.services.ledger.signing import (
     get_signer_state_folder,
+    get_tile_folder,
     load_named_signer,
 )
 from axis.services.ledger.stops import (
@@ -68,7 +70,7 @@ def find_rollback(
     """Return the stored stop, or an error if the database contradicts a checkpoint file.
 
     The files' signatures are not verified, and nothing is stored. The notary does both. With
-    ``is_stored``, the files are ignored.
+    ``is_stored``, the checkpoint files are ignored.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -76,6 +78,8 @@ def find_rollback(
     # The files are read first, because an entry is in the database before it is signed.
     files = [] if is_stored else list(iter_checkpoint_files(settings))
     with open_read_connection(engine) as connection:
+        if divergence := find_open_divergence(connection, settings):
+            return divergence.error
         if stop := find_stop(connection):
             return stop
         first = find_first_open_log(connection)
@@ -95,6 +99,19 @@ def iter_checkpoint_files(settings: Settings) -> Iterator[tuple[int, Path, str]]
     ):
         with suppress(OSError, ValueError):
             yield int(name), path, path.read_text("utf-8")
+
+
+def is_own_checkpoint(settings: Settings, note: str) -> bool:
+    """Return whether this machine's checkpoint files or tiles contain a checkpoint's history."""
+    if (signed := _parse_unverified(note)) is None:
+        return False
+    if any(_parse_unverified(own) == signed for *_, own in iter_checkpoint_files(settings)):
+        return True
+    with suppress(AxisError):
+        tiles = get_tile_folder(settings, parse_log_number(signed.origin))
+        if 0 < signed.size <= (size := tiles.read_size()):
+            return compute_root_hash(TileNodes(tiles.read, size), signed.size) == signed.root
+    return False
 
 
 def is_contradicted(
@@ -189,6 +206,17 @@ def record_contradicting_files(engine: sa.Engine, settings: Settings, now: datet
     with transaction(engine) as connection:
         for _, path, note in files:
             record_contradiction(connection, settings, note, source=str(path), common=None, now=now)
+
+
+def record_divergence(engine: sa.Engine, settings: Settings, now: datetime) -> None:
+    """Store what the backup has shown of another history, so that a gap can be stated for it."""
+    with transaction(engine) as connection:
+        if found := find_open_divergence(connection, settings):
+            record_objection(connection, found.log, 0, found.path, now, found.common)
+            for note in found.notes:
+                record_contradiction(
+                    connection, settings, note, source=found.path, common=found.common, now=now
+                )
 
 
 def find_signed_position(connection: sa.Connection) -> tuple[int, int]:

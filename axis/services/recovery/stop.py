@@ -23,6 +23,7 @@ from axis.services.ledger.rollback import (
     iter_checkpoint_files,
     list_contradicting_checkpoints,
     record_contradicting_files,
+    record_divergence,
     record_objection,
 )
 from axis.services.ledger.signing import get_log_origin, load_named_signer
@@ -102,6 +103,7 @@ def plan_gap(
         AxisError: ``recovery.not-stopped``: nothing shows a loss, and ``since`` is not given.
         AxisError: ``recovery.from-disproved``: the histories had parted before ``since``.
     """
+    record_divergence(engine, settings, now)
     found = collect_contradictions(engine, settings, now)
     if not found and since is None:
         raise find_rollback(engine, settings) or AxisError("recovery.not-stopped")
@@ -133,6 +135,7 @@ def plan_gap(
 
 def identify_stop(engine: sa.Engine, settings: Settings, now: datetime) -> list[str]:
     """Return the first evidence of the present stop, if any. Later checkpoints do not change it."""
+    record_divergence(engine, settings, now)
     found = sorted((c.found_at, c.source) for c in collect_contradictions(engine, settings, now))
     return [f"{source}: {at.isoformat()}" for at, source in found[:1]]
 

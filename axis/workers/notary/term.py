@@ -15,8 +15,10 @@ from axis.ledger.checkpoint import Checkpoint
 from axis.ledger.continuation import build_continuation_entry
 from axis.ledger.entry import SealedLedgerEntry
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
+from axis.operations.backup.share import compare_checkpoints
 from axis.services.installation.system_clock import find_clock_ahead, load_trusted_time
 from axis.services.ledger.cosigning import record_witness_objections
+from axis.services.ledger.divergence import find_open_divergence
 from axis.services.ledger.rollback import record_contradicting_files, record_objection
 from axis.services.ledger.signing import (
     get_log_origin,
@@ -123,7 +125,7 @@ class ActiveNotary:
         placed = 0
         while True:
             with transaction(self._engine) as connection:
-                _require_no_stop(connection)
+                _require_no_stop(connection, self._settings)
                 moved = sequence_entries(
                     connection, log=log, epoch=self.epoch, limit=self._settings.notary.batch
                 )
@@ -136,10 +138,11 @@ class ActiveNotary:
     def check_history(self) -> list[str]:
         """Compare the database with all known checkpoints, and return the unavailable witnesses."""
         engine, now = self._engine, self._clock.check(signed_at=None)
+        compare_checkpoints(engine, self._settings)
         record_contradicting_files(engine, self._settings, now)
         unavailable = record_witness_objections(engine, self._settings, now)
         with transaction(engine) as connection:
-            _require_no_stop(connection)
+            _require_no_stop(connection, self._settings)
             latest = find_latest_log(connection)
         if latest is not None and self._signs:
             try:
@@ -159,7 +162,7 @@ class ActiveNotary:
         if self._log and get_log_year(self._log) == now.year:  # nobody else opens logs in this term
             return self._log
         with transaction(self._engine) as connection:
-            _require_no_stop(connection)
+            _require_no_stop(connection, self._settings)
             latest = find_latest_log(connection)
         log = make_log_number(now.year, get_segment(latest or 0))
         if latest == log:
@@ -236,6 +239,8 @@ class ActiveNotary:
         return publisher
 
 
-def _require_no_stop(connection: sa.Connection) -> None:
+def _require_no_stop(connection: sa.Connection, settings: Settings) -> None:
+    if divergence := find_open_divergence(connection, settings):
+        raise divergence.error
     if stop := find_stop(connection):
         raise stop

@@ -94,7 +94,14 @@ def test_a_typed_path_can_start_in_the_home_folder(monkeypatch, tmp_path):
     assert answers.parse_file("~/a.pem ") == tmp_path / "a.pem"
 
 
-@pytest.mark.parametrize("path", sorted((CHECKOUT / "deploy/systemd").glob("axis-[bw]*.service")))
+@pytest.mark.parametrize(
+    "path",
+    [
+        path
+        for path in sorted((CHECKOUT / "deploy/systemd").glob("axis*.service"))
+        if "/srv/backup" in path.read_text()
+    ],
+)
 def test_a_drop_in_replaces_every_use_of_the_default_backup_folder(path):
     unit, values = path.read_text(), {}
     for line in (unit + build_override(unit, Path("/mnt/b"))).splitlines():

@@ -1,0 +1,172 @@
+"""Compare this machine with its backup, before it signs or writes there.
+
+A machine that was reverted to a snapshot cannot tell that from its own files. Only the backup shows
+the later history: in its checkpoints, and in its write-ahead log, which also has the last minute.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import UTC, datetime
+from pathlib import Path
+
+import msgspec
+import sqlalchemy as sa
+
+from axis.durable import create_folder, write_durably
+from axis.errors import AxisError
+from axis.ledger.logs import parse_log_number
+from axis.operations.backup import files, postgresql
+from axis.operations.backup.folder import (
+    INTERRUPTION_MARKER,
+    BackupFolder,
+    create_private_folder,
+    create_timestamp,
+)
+from axis.privileges import act_as
+from axis.services.installation.resources import use_database
+from axis.services.ledger.divergence import DIVERGENCE_RECORD, Divergence, read_divergence
+from axis.services.ledger.rollback import (
+    authenticate_checkpoint,
+    find_signed_position,
+    is_contradicted,
+    is_own_checkpoint,
+)
+from axis.services.ledger.stops import find_first_open_log
+from axis.services.recovery.revocations import RECORD_FOLDER, copy_record, list_entries
+from axis.settings import Settings
+from axis.store.checkpoints import find_last_checkpoint
+from axis.store.engine import open_read_connection
+from axis.store.ledger import find_latest_log
+from axis.store.recovery import find_position_before, find_server_start
+
+
+class SavedHistory(msgspec.Struct, frozen=True):
+    """What the probe has read about the ledger in a backup."""
+
+    checkpoints: Mapping[str, str] = {}  #: the newest one of each log
+    copied_at: float = 0.0  #: when the last file backup began, by the clock of the axis
+
+
+def compare_history(backup: BackupFolder, saved: SavedHistory, *, needs_wal: bool) -> None:
+    """Stop the axis if the backup has a history that this machine lacks. Nothing is committed.
+
+    Only the database's account can compare the WAL. Without ``needs_wal``, that is also left out
+    if PostgreSQL does not answer, because nothing can stream or sign then.
+
+    Raises:
+        AxisError: the axis is stopped, or the comparison is not possible now.
+    """
+    settings = backup.settings
+    with act_as(backup.service):
+        if not settings.path(settings.notary.salt_key).exists():
+            return  # a machine without keys can neither sign nor back up its files
+        found = read_divergence(settings)
+    if found is None:
+        try:
+            has_other_wal = not backup.sqlite and postgresql.has_other_wal(backup)
+        except AxisError:
+            if needs_wal:
+                raise
+            has_other_wal = False
+        with act_as(backup.service), use_database(settings.database_url) as engine:
+            found = compare_ledger(engine, settings, saved, has_other_wal=has_other_wal)
+    if found is not None:
+        fetch_revocations(backup)
+        raise found.error
+
+
+def compare_ledger(
+    engine: sa.Engine, settings: Settings, saved: SavedHistory, *, has_other_wal: bool = False
+) -> Divergence | None:
+    """Record and return a divergence, if the backup's checkpoints or its WAL show one."""
+    unknown = [n for n in saved.checkpoints.values() if not is_own_checkpoint(settings, n)]
+    if not (unknown or has_other_wal):
+        return None
+    with open_read_connection(engine) as connection:
+        notes = tuple(note for note in unknown if _is_other_history(connection, settings, note))
+        if not (notes or has_other_wal):
+            return None
+        # Everything that was signed before the last file backup precedes the snapshot. If that
+        # backup has no other checkpoint, it may precede the snapshot itself.
+        common = find_position_before(connection, datetime.fromtimestamp(saved.copied_at, UTC))
+        log, size = find_signed_position(connection)
+        last, started_at = find_last_checkpoint(connection, log), find_server_start(connection)
+        is_recent = bool(last and started_at and last.signed_at > started_at)
+        found = Divergence(
+            path=str(settings.path(settings.backup.path)),
+            found_at=create_timestamp(),
+            log=find_latest_log(connection) or datetime.now(UTC).year,
+            is_forked=(log, size) > common and (bool(notes) or is_recent),
+            common=common,
+            notes=notes,
+        )
+    write_durably(settings.path(DIVERGENCE_RECORD), msgspec.json.encode(found))
+    return found
+
+
+def _is_other_history(connection: sa.Connection, settings: Settings, note: str) -> bool:
+    if (signed := authenticate_checkpoint(connection, settings, note)) is None:
+        return False
+    log = parse_log_number(signed.origin)
+    is_open = log >= find_first_open_log(connection)
+    return is_open and is_contradicted(connection, settings, log, signed)
+
+
+def fetch_revocations(backup: BackupFolder) -> None:
+    """Give a machine that was reset to a snapshot the later revocations. The axis applies them."""
+    saved, own = backup.files / RECORD_FOLDER, backup.settings.path(RECORD_FOLDER)
+    with act_as(backup.service):
+        has_keys = backup.settings.path(backup.settings.notary.salt_key).exists()
+        if has_keys and list_entries(saved) - list_entries(own):
+            files.require_same_installation(backup)
+            copy_record(saved, own, is_full=False)
+
+
+def keep_other_history(backup: BackupFolder) -> None:
+    """Once a gap covers the backup's other history, keep that in a folder of its own.
+
+    The folder is a complete backup of hard links. After a crash, the next run continues.
+    """
+    settings = backup.settings
+    with act_as(backup.service):
+        if (found := read_divergence(settings)) is None:
+            return
+        with use_database(settings.database_url) as engine, open_read_connection(engine) as link:
+            if not found.is_covered(link):
+                return
+    if not os.access(backup.path, os.W_OK):
+        raise AxisError("backup.history-waiting", path=found.path)
+    if found.path == str(backup.path) and backup.files.exists():
+        create_folder(target := backup.path / f"history-{found.found_at}")
+        with backup.open_generations():
+            for folder in (backup.base,) if backup.sqlite else (backup.base, backup.wal):
+                create_private_folder(target / folder.name, backup.database_account)
+                _link_tree(folder, target / folder.name)
+            if not backup.sqlite:
+                backup.close_wal()  # the receiver would overwrite the last segment in place
+            create_private_folder(target / backup.files.name, backup.service)
+            with backup.open_files():
+                _link_tree(backup.files, target / backup.files.name)
+                for name in ("signed", "ledger"):
+                    shutil.rmtree(backup.files / name, ignore_errors=True)
+                files.back_up_ledger(backup, None, 0)
+    with act_as(backup.service):
+        write_durably(settings.path(INTERRUPTION_MARKER), b"")
+        settings.path(DIVERGENCE_RECORD).unlink(missing_ok=True)
+
+
+def _link_tree(source: Path, target: Path) -> None:
+    """Copy a folder as hard links, unless an earlier run has completed that."""
+    if not (done := target / ".complete").exists():
+
+        def link(old: str, new: str) -> None:
+            with suppress(FileExistsError):
+                os.link(old, new, follow_symlinks=False)
+
+        hidden = shutil.ignore_patterns(".*")
+        shutil.copytree(source, target, ignore=hidden, copy_function=link, dirs_exist_ok=True)
+        write_durably(done, b"")
