@@ -91,7 +91,8 @@ class Refusal:
         entry = self._find_entry()
         if entry is None:
             return self.code
-        return self._fill(entry.text(lang), lang)
+        # A caller does not get the internal details that end a message.
+        return re.sub(r"(: –)+$", "", self._fill(entry.text(lang), lang))
 
     def hint(self, lang: Lang = "en") -> str:
         """Return the suggested next step in the given language."""

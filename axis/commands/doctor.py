@@ -111,6 +111,7 @@ def _print_check_results(results: list[CheckOutcome], lang: Lang, *, quiet: bool
                 f"{translate(str(format_vietnam_time(value, lang)))}"
                 for name, value in result.facts.items()
                 if value is not None
+                and not name.startswith("wal_")  # only the next run needs these
             ),
         )
         for result in shown

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import errno
+import re
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
@@ -10,16 +12,35 @@ import click
 
 from axis import VIETNAM_TIMEZONE
 from axis.commands.backup import add_recovery_key_option, prepare_process
+from axis.commands.support.language import translate
 from axis.commands.support.output import print_message, print_refusal
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
+from axis.manual import resolve_manual_references
+
+
+def _parse_until(
+    _context: click.Context, _option: click.Parameter, text: str | None
+) -> datetime | None:
+    """Parse an exact time. A guess about its seconds or its zone could lose commits."""
+    if text is None:
+        return None
+    with suppress(ValueError):
+        if (
+            re.match(r"\S{10}[T ]\d\d:\d\d:\d\d", text)
+            and (at := datetime.fromisoformat(text)).tzinfo
+        ):
+            return at
+    raise click.BadParameter(
+        translate("give the seconds and the time zone too, as in 2026-11-01T14:30:00+07:00")
+    )
 
 
 @click.command
 @click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @click.option(
     "--until",
-    type=click.DateTime([f"%Y-%m-%d{t}%H:%M:%S{f}%z" for t in "T " for f in ("", ".%f")]),
+    callback=_parse_until,
     metavar="TIME",
     help="Stop at this time, which includes its zone, as in 2026-11-01T14:30:00+07:00.",
 )
@@ -108,26 +129,11 @@ def restore(
             time=end.astimezone(VIETNAM_TIMEZONE).isoformat(),
         ),
     )
-    print_message("the backup has been restored; continue with these steps:")
-    if not plan.backup.sqlite:
-        print_message("- start PostgreSQL; on a new machine with the package, run `axis setup`")
+    print_message("the backup has been restored")
     if is_stopped:
         print_message(
-            "- ledger entries may be lost, so two administrators must run "
-            "`axis recovery resume --yes --why REASON`"
+            "ledger entries may be lost, so two administrators must run `axis recovery resume` "
+            "once the database is running"
         )
-        print_message(
-            "- before that, check `axis recovery status`, which lists the revocations that were "
-            "kept and the credentials that are valid"
-        )
-    print_message("- run `axis requeue --yes --why REASON`")
-    if drill:
-        print_message(
-            "- start the drill with `axis setup` or `axis serve`; it takes no backups, and accepts "
-            "only tokens that you create on it"
-        )
-        return
-    print_message(
-        "- start the axis and its backups with `axis setup`, or as described in "
-        "docs/operate/from-source.md; earlier backups do not cover the new history"
-    )
+    page = "docs/operate/disaster.md" if plan.config else "docs/operate/backup.md"
+    print_message("the remaining steps are in {page}", page=resolve_manual_references(page))

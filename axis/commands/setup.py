@@ -107,6 +107,7 @@ def setup(
         raise AxisError("setup.program-failed", command="axis", reason=str(error)) from error
     print_message("checking the installation")
     code = machine.run_doctor()
+    _warn_of_missing_recipients(settings)
     _print_summary(settings)
     _release_pending_key()
     context.exit(code)
@@ -245,6 +246,7 @@ def _start(settings: Settings, *, may_rebuild: bool, must_restart: bool) -> None
     print_message("setting up PostgreSQL, RabbitMQ and nginx")
     servers.keep_packages()
     servers.create_database(settings)
+    servers.enable_restarts(settings)
     servers.record_database_folders(settings)
     backups.release_commits(settings)
     if servers.is_local_broker(settings.amqp.url):
@@ -254,8 +256,8 @@ def _start(settings: Settings, *, may_rebuild: bool, must_restart: bool) -> None
     print_message("creating the tables, keys and queues")
     machine.take_over_home()
     machine.run_program(machine.PROGRAM, "init", "--wait=60")
-    if machine.is_stopped(settings):
-        raise AxisError("setup.stopped")
+    if stop := machine.find_stop(settings):
+        raise stop if stop.code.startswith("notary.backup-") else AxisError("setup.stopped")
     if not (settings.backup.synchronous or backups.recommend_mode(settings)):
         # Commits do not wait for the backup, so its failure must not delay the deliveries.
         rabbitmq.refill_queues(settings, _print_lost_accounts)
@@ -320,6 +322,13 @@ def _print_lost_accounts(systems: list[str]) -> None:
         print_line(f"  axis system provision {system_id} --yes")
 
 
+def _warn_of_missing_recipients(settings: Settings) -> None:
+    from axis.operations.setup.machine import has_alert_recipients
+
+    if not (settings.is_drill or has_alert_recipients(settings)):
+        _print_problems([AxisError("alert.nobody")])
+
+
 def _warn_of_new_issuer(chain: bytes | None) -> None:
     from axis.operations.doctor.trust import TLS_CHAIN
     from axis.operations.setup.nginx import has_new_issuer
@@ -334,7 +343,6 @@ def _warn_of_new_issuer(chain: bytes | None) -> None:
 
 
 def _print_summary(settings: Settings) -> None:
-    from axis.operations.doctor.machine import list_secret_files
     from axis.operations.setup import machine, nginx
     from axis.services.installation.resources import get_console_url
 
@@ -342,11 +350,10 @@ def _print_summary(settings: Settings) -> None:
     print_result("Console: {url}", url=get_console_url(settings))
     if settings.is_drill:  # nobody needs its keys
         return
-    print_result("Put two offline copies of these files in separate safes:")
-    for path in {machine.CONFIG: 0} | {path: 0 for _, path in list_secret_files(settings)}:
-        print_line(f"  {path}")
-    for path in nginx.TLS_KEY.parent.glob("*.pem"):
-        print_line(f"  {path}")
+    if nginx.TLS_KEY.exists():
+        print_result(
+            "The backup lacks the TLS files in {path}, so keep a copy.", path=nginx.TLS_KEY.parent
+        )
     print_result("Offices check their receipts with this verifier key:")
     print_line(f"  {machine.run_program(machine.PROGRAM, 'ledger', 'key').splitlines()[0]}")
     if settings.gateway.publish_ledger:
@@ -400,5 +407,6 @@ def _upgrade(*, has_backup: bool) -> None:
     if is_running := is_running and not machine.is_stopped(machine.read_settings()):
         machine.wait_until_running()
         print_message("the axis is running version {version}", version=Path(sys.prefix).name)
+        _warn_of_missing_recipients(machine.read_settings())
     if not (is_running and machine.is_successful("systemctl", "is-active", "axis-backup.timer")):
         print_message("run `axis setup` to complete the installation")
