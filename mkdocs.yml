@@ -58,6 +58,7 @@ nav:
       - operate/doctor.md
       - operate/alerts.md
       - operate/reports.md
+      - operate/routine.md
       - operate/backup.md
       - operate/disaster.md
       - operate/recovery.md
@@ -166,6 +167,7 @@ nav:
       - vi/kiem-tra-ket-noi.md
       - vi/quan-tri.md
       - vi/tra-cuu.md
+      - vi/su-kien-thuong-gap.md
       - vi/sao-luu.md
       - vi/nang-cap.md
       - vi/kiem-toan.md

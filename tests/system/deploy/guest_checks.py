@@ -12,7 +12,7 @@ import pyotp
 from axis.operations.doctor.checks import CHECKS
 from tests.support.backup_site import find_secrets
 from tests.system.deploy.systemd_guest import Guest
-from tests.system.manual.pages import follow
+from tests.system.manual.pages import SIMULATION, follow
 
 CURL = "curl -fsS --cacert /etc/axis/tls/chain.pem"
 URL = "https://truc.example.vn"
@@ -73,7 +73,7 @@ def find_secrets_in_backup(guest: Guest, output: str) -> list[Path]:
 
 def onboard(guest: Guest) -> None:
     """Connect the guide's trial eOffice system and agent, and deliver the document 7816."""
-    follow(guest, "onboard.md", "Rehearse")
+    follow(guest, SIMULATION, "Rehearse")
 
 
 def sign_document(guest: Guest, number: str) -> str:

@@ -23,7 +23,7 @@ from tests.system.deploy.guest_checks import (
 )
 from tests.system.deploy.systemd_guest import SOURCE, Guest, boot_guest
 from tests.system.deploy.systemd_root import build_next_package, build_package, export_revision
-from tests.system.manual.pages import PAGES, follow, resume_ledger
+from tests.system.manual.pages import PAGES, SIMULATION, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(3600)  # the first run also builds the Debian systems
 
@@ -63,7 +63,7 @@ def test_three_commands_give_a_healthy_axis_that_survives_a_reboot(packages, sui
         check_console_login(guest, output)
         assert list_administrators(guest) == {"hoa", "nam"}
         assert json.loads(guest.follow("axis doctor --json\n"))["verdict"] == "good"
-        follow(guest, "onboard.md")
+        follow(guest, SIMULATION, "Rehearse")
         check_delivery_through_nginx(guest, "7816")
 
         guest.follow("systemctl stop axis-agent\n")
@@ -85,7 +85,7 @@ def test_a_failed_upgrade_a_successful_one_and_a_purge_lose_nothing(packages):
     upgrade = "apt-get install /mnt/packages/next/*.deb"
     with boot_guest(SUITES[-1], packages=packages) as guest:
         install(guest)
-        follow(guest, "onboard.md")
+        follow(guest, SIMULATION, "Rehearse")
         guest.follow("systemctl disable --now axis-agent\n")
         send_document(guest, "1")
 
@@ -193,12 +193,12 @@ def test_the_database_is_restored_and_then_a_lost_machine_is_replaced(packages):
         (key,) = set(re.findall(r"AGE-SECRET\S+", output))
         lost.follow("if grep -rl AGE-SECRET /etc/axis /var/lib/axis; then false; fi\n")
         check_console_login(lost, output)
-        output += follow(lost, "onboard.md")
+        output += follow(lost, SIMULATION, "Rehearse")
         follow(lost, "backup.md", answers="|| [ $? = 1 ]")
         check_health(lost, ["axis"])
         assert find_secrets_in_backup(lost, output) == []
         lost.follow("cp -a /etc/axis/tls /srv/safe\n")
-        follow(lost, "disaster.md", "Simulate a failure")
+        follow(lost, SIMULATION, "Simulate")
         lost.cut_power()
         with boot_guest(packages=packages) as new:
             new.follow("useradd --system monitoring\ncd /mnt/packages\n")  # user IDs will differ
@@ -211,12 +211,14 @@ def test_the_database_is_restored_and_then_a_lost_machine_is_replaced(packages):
             assert "backup.key-needed" in new.follow("axis restore /srv/backup --yes || true\n")
             (new.root / "media/recovery.key").write_text(key)
             answers = "--certificate /srv/safe/chain.pem --key /srv/safe/key.pem --admins hoa,nam"
-            assert "setup.stopped" in follow(new, "disaster.md", r"2\.", answers=answers)
+            assert "setup.stopped" in follow(
+                new, "disaster.md", r"2\.", answers=f"{answers} || [ $? = 3 ]"
+            )
             new.follow(AS_HOA)
             resume_ledger(new, "$(id -u nam)")
             follow(new, "disaster.md", r"4\.", answers="|| [ $? = 1 ]")
             assert "body-missing" in new.follow("axis audit consistency || true\n")
-            follow(new, "disaster.md", r"5\.")
+            follow(new, SIMULATION, "Resubmit")
             check_delivery_through_nginx(new, "7823")
             check_health(new, ["axis"])
             new.follow("axis backup verify --recovery-key /media/recovery.key\n")

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import email
 import email.policy
+import json
 import re
 import shutil
 import signal
@@ -19,6 +20,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.operations.backup.test_comparison import hash_files
 from tests.support.paths import CHECKOUT
 from tests.support.project import committed
 from tests.system.deploy import guest_checks
@@ -27,7 +29,7 @@ from tests.system.deploy.disks import mount_disk, mount_share
 from tests.system.deploy.guest_checks import CURL, URL
 from tests.system.deploy.systemd_guest import Guest, boot_guest
 from tests.system.deploy.systemd_root import build_package, get_cached
-from tests.system.manual.pages import follow
+from tests.system.manual.pages import PAGES, blocks, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(3600)
 
@@ -230,6 +232,79 @@ def test_a_killed_nginx_is_restarted_and_a_stopped_one_is_reported(server):
     server.run("systemctl stop nginx\n")
     with server.expect_alerts("doctor.site-unreachable"):
         server.run("systemctl start nginx\n")
+
+
+def test_a_killed_postgresql_is_restarted(server):
+    server.run("kill -KILL $(head -1 /var/lib/postgresql/*/main/postmaster.pid)\n")
+    server.check_delivery()
+
+
+def test_a_new_password_and_tls_to_the_database_are_applied(server):
+    url = "postgresql://axis:moi-123@127.0.0.1:5432/axis?sslmode=require"
+    server.run(
+        f"sed -i 's#postgresql://[^\"]*#{url}#' /etc/axis/axis.toml\nsystemctl restart axis\n"
+    )
+    assert "setup.program-failed" not in server.run("axis setup || [ $? = 1 ]\naxis backup\n")
+    server.run("axis setup --upgrade\n")
+    server.check_delivery()
+
+
+_UNITS = "axis axis-agent axis-wal axis-backup-files.timer 'postgresql@*' rabbitmq-server"
+_STATE = "/var/lib/postgresql /var/lib/rabbitmq /mnt/disk/data/axis"
+
+
+def revert_after_letters(server: Server, *numbers: str) -> None:
+    """Take a snapshot, send letters that get receipts and are backed up, and revert the disks."""
+    server.run(f"systemctl stop {_UNITS}\ntar -cPf /var/tmp/snapshot {_STATE}\n")
+    server.run("systemctl start postgresql rabbitmq-server axis-wal axis\n")
+    for number in numbers:
+        guest_checks.send_document(server.guest, number)
+    server.run(f"systemctl start axis-backup-files\nsystemctl stop {_UNITS}\n")
+    server.run(f"find {_STATE} -mindepth 1 -delete\ntar -xPf /var/tmp/snapshot\n")
+    server.guest.cut_power()
+    for path in (server.disk / "mail").iterdir():
+        path.unlink()
+
+
+def test_a_reverted_machine_stops_and_the_restore_delivers_every_letter(server):
+    revert_after_letters(server, "101", "102")
+    before = hash_files(server.disk / "remote/export")
+    signed = hash_files(server.disk / "data/axis/notary.key.signed")
+    server.guest.boot()
+    server.wait_for_mail("raised", "notary.backup-ahead")
+    assert server.read_mail() == [("raised", "notary.backup-ahead")]
+    assert hash_files(server.disk / "remote/export") == before
+    assert hash_files(server.disk / "data/axis/notary.key.signed") == signed
+    restore, requeue, setup = blocks(PAGES / "backup.md", root_steps=True)
+    server.run(restore)
+    resume_ledger(server.guest, "$(id -u nam)")
+    server.run(f"{requeue}{setup.strip()} || [ $? = 1 ]\n")
+    for number in ("101", "102"):
+        guest_checks.check_delivery_through_nginx(server.guest, number)
+    close_recovery(server)
+
+
+def test_a_share_that_returns_after_a_revert_keeps_its_history(server):
+    revert_after_letters(server, "201")
+    (export := server.disk / "remote/export").rename(away := export.with_name("away"))
+    before = hash_files(away)
+    server.guest.boot()
+    server.check_delivery()
+    away.rename(export)
+    server.wait_for_mail("raised", "notary.backup-forked")
+    assert hash_files(export) == before
+    resume_ledger(server.guest, "$(id -u nam)")
+    server.run("axis setup || [ $? = 1 ]\naxis send --repair 201-signed.edxml\n")
+    guest_checks.check_delivery_through_nginx(server.guest, "201")
+    assert len(list(export.glob("history-*/files/signed"))) == 1
+    close_recovery(server)
+
+
+def close_recovery(server: Server) -> None:
+    for line in server.run("axis recovery status --json 2>/dev/null || true\n").splitlines():
+        server.run(f"axis recovery close {json.loads(line)['id']} --yes --why test || true\n")
+    server.run("systemctl start axis-backup-verify\n")
+    server.run(f"timeout {PATIENCE_S} sh -c 'until axis alert list; do sleep 15; done'\n")
 
 
 def test_a_start_without_the_data_disk_is_reported_and_continues_with_it(server):

@@ -6,7 +6,7 @@ import pytest
 
 from tests.system.deploy.guest_checks import check_delivery_through_nginx, check_health
 from tests.system.deploy.systemd_guest import SOURCE, boot_guest
-from tests.system.manual.pages import follow
+from tests.system.manual.pages import SIMULATION, follow
 
 PROCESS_UNITS = [
     "axis-peers",
@@ -19,7 +19,7 @@ def test_an_installation_from_source_delivers_is_upgraded_and_runs_as_separate_u
     with boot_guest() as guest:
         guest.add_source()
         follow(guest, "from-source.md", r"\d")
-        follow(guest, "onboard.md")
+        follow(guest, SIMULATION, "Rehearse")
         check_delivery_through_nginx(guest, "7816")
 
         guest.follow(f"cd {SOURCE}\n")

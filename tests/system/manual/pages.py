@@ -11,6 +11,10 @@ from typing import Protocol
 from tests.support.paths import CHECKOUT
 
 PAGES = CHECKOUT / "docs" / "operate"
+#: The steps that prepare the examples of the pages, and that simulate a lost machine.
+SIMULATION = "simulation.md"
+#: The commands of the pages that are meant to fail, with their exit codes.
+_FAILING = {"axis send 7819-signed.edxml": 1, "axis send 7821-signed.edxml --timeout 120": 1}
 
 
 class Shell(Protocol):
@@ -43,7 +47,7 @@ def blocks(page: Path, *, root_steps: bool = False, section: str = "") -> list[s
 def list_first_commands() -> list[tuple[str, str]]:
     """Return the account and text of each command up to the first signed document."""
     install = (PAGES / "install.md").read_text("utf-8").partition("(onboard.md)")[0]
-    onboard = (PAGES / "onboard.md").read_text("utf-8").partition("\n## Rehearse")[0]
+    onboard = (PAGES / "onboard.md").read_text("utf-8")
     code = re.findall(r"^```(?:sh|console)\n(.*?)^```", install + onboard, re.MULTILINE | re.DOTALL)
     prompted = [re.split(r"[#$] ", line, maxsplit=1) for line in "".join(code).splitlines()]
     return [(account or "root", command) for account, command in prompted]
@@ -55,7 +59,10 @@ def follow(shell: Shell, page: str | Path, section: str = "", *, answers: str = 
     ``answers`` are the options that replace the questions of ``axis setup``.
     """
     output = ""
-    for block in blocks(PAGES / page, root_steps=shell.runs_root_steps, section=section):
+    path = Path(__file__).with_name(SIMULATION) if page == SIMULATION else PAGES / page
+    for block in blocks(path, root_steps=shell.runs_root_steps, section=section):
+        for command, code in _FAILING.items():
+            block = block.replace(f"{command}\n", f"{command} || [ $? = {code} ]\n")  # noqa: PLW2901
         instead = _read_enrollment(shell) if "enrollment approve" in block else None
         instead = {"axis setup": f"axis setup {answers}"} if "axis setup" in block else instead
         is_current = shell.runs_root_steps and isinstance(page, str)

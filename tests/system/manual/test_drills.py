@@ -7,20 +7,20 @@ import os
 import pytest
 
 from tests.system.manual.machine import Machine
-from tests.system.manual.pages import follow, resume_ledger
+from tests.system.manual.pages import SIMULATION, follow, resume_ledger
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)  # takes a minute, longer on a busy machine
 def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: Machine) -> None:
     follow(machine, "from-source.md", r"\d")
-    follow(machine, "onboard.md")
+    follow(machine, SIMULATION, "Rehearse")
     assert "receipt confirmed" in machine.follow("axis trace 7816/VPCP-TTĐT\n")
     machine.follow("axis backup key --yes --output /media/recovery.key\n")
     follow(machine, "backup.md")
     follow(machine, "from-source.md", "Restore")
     follow(machine, "from-source.md", r"7\.")
-    follow(machine, "disaster.md", "Simulate")
+    follow(machine, SIMULATION, "Simulate")
     follow(machine, "disaster.md", r"2\.")
     assert "notary.restored" in machine.follow("axis recovery status || true\n")
     if os.geteuid() != 0:
@@ -30,7 +30,7 @@ def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: M
     follow(machine, "from-source.md", "Restore")
     follow(machine, "from-source.md", r"7\.")
     assert "body-missing" in machine.follow("axis audit consistency || true\n")
-    assert "receipt confirmed" in follow(machine, "disaster.md", r"5\.")
+    assert "receipt confirmed" in follow(machine, SIMULATION, "Resubmit")
     said = follow(machine, "keys.md")
     assert "certificate.revoked" in said
     assert "certificate.no-path" in said
