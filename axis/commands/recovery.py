@@ -121,11 +121,23 @@ def _describe_gap(context: click.Context) -> dict[str, list[str]]:
     return {"stop": identify_stop(context.obj.engine, context.obj.settings, datetime.now(UTC))}
 
 
-def _summarize_credentials(context: click.Context, lang: Lang) -> list[str]:
+def _summarize_risks(context: click.Context, lang: Lang) -> list[str]:
+    """Return what both administrators must know: about the backup, and about the credentials."""
+    from axis.operations.backup.share import compare_checkpoints
+    from axis.services.ledger.divergence import read_divergence
     from axis.services.recovery.credentials import review_credentials, summarize_credentials
 
-    rows = review_credentials(context.obj.engine, context.obj.settings, datetime.now(UTC))
-    return summarize_credentials(rows, context.obj.settings, lang)
+    engine, settings = context.obj.engine, context.obj.settings
+    rows = review_credentials(engine, settings, datetime.now(UTC))
+    lines = summarize_credentials(rows, settings, lang)
+    error = None
+    if reason := compare_checkpoints(engine, settings):
+        error = AxisError("recovery.backup-uncompared", path=settings.backup.path, reason=reason)
+    elif divergence := read_divergence(settings):
+        error = divergence.error
+    if error:
+        lines.append(f"{error.code}: {error.refusal.text(lang)}; {error.refusal.hint(lang)}")
+    return lines
 
 
 def _describe_dismissal(context: click.Context) -> dict[str, list[str]]:
@@ -135,7 +147,7 @@ def _describe_dismissal(context: click.Context) -> dict[str, list[str]]:
 
 
 @click.command
-@bind_approval(_describe_gap, _summarize_credentials)
+@bind_approval(_describe_gap, _summarize_risks)
 @click.option(
     "--from",
     "since",
@@ -165,8 +177,9 @@ def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> N
     start = parse_time_option(since) if since else None
     if start and start > datetime.now(UTC):
         raise click.UsageError(translate("--from must not be in the future"))
+    risks = _summarize_risks(click.get_current_context(), session.lang)
     gap = plan_gap(engine, settings, since=start, now=datetime.now(UTC))
-    for line in _summarize_credentials(click.get_current_context(), session.lang):
+    for line in risks:
         print_paragraph(line, err=True)
     if yes:
         resume_service(engine, settings, gap, who=get_os_account())

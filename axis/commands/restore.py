@@ -112,6 +112,11 @@ def restore(
     )
     if plan.config and plan.config.exists():
         print_message("the newest saved settings replace {path}", path=plan.config)
+    if plan.has_later_settings:
+        print_message(
+            "warning: the backup has other settings than this machine; to restore them too, add "
+            "--recovery-key FILE"
+        )
     for path in plan.lost_keys:
         print_refusal(AxisError("backup.key-missing", path=str(path)).refusal, session.lang)
     if not yes:

@@ -36,6 +36,7 @@ def upgrade_schema(engine: sa.Engine, revision: str = "head") -> str:
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached, or a table stays locked.
+        SchemaOutdatedError: a later release has migrated the database.
     """
     from alembic import command
 
@@ -43,8 +44,10 @@ def upgrade_schema(engine: sa.Engine, revision: str = "head") -> str:
     while True:
         attempt += 1
         with transaction(engine) as connection:
-            target = get_head_revision() if revision == "head" else revision
-            is_due = select_current_revision(connection) != target
+            current, head = select_current_revision(connection) or "", get_head_revision()
+            if current[:4].isdigit() and current[:4] > head[:4]:
+                raise SchemaOutdatedError(problem="store.schema-newer", got=current, expected=head)
+            is_due = current != (head if revision == "head" else revision)
             try:
                 if is_due and connection.dialect.name == "postgresql":
                     _lock_tables(connection, contended)

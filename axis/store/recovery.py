@@ -76,6 +76,19 @@ def find_position_before(connection: sa.Connection, at: datetime) -> tuple[int, 
     return (row.log, row.size) if row else (0, 0)
 
 
+def count_accepted_packages(connection: sa.Connection, *, since: datetime) -> int:
+    """Return how many packages were accepted after a time."""
+    query = sa.select(sa.func.count()).where(PACKAGE.c.accepted, PACKAGE.c.decided_at > since)
+    return connection.scalar(query) or 0
+
+
+def find_last_acceptance(connection: sa.Connection, *, before: datetime) -> datetime | None:
+    """Return when the last package up to a time was accepted."""
+    c = PACKAGE.c
+    query = sa.select(c.decided_at).where(c.accepted, c.decided_at <= before)
+    return connection.scalar(query.order_by(c.decided_at.desc()).limit(1))
+
+
 def identify_server(connection: sa.Connection) -> str:
     """Return the result of :data:`SERVER_IDENTITY_QUERY`."""
     return str(connection.scalar(sa.text(SERVER_IDENTITY_QUERY)))

@@ -95,7 +95,7 @@ class Site:
         handler = signal.getsignal(signal.SIGTERM)
         result = CliRunner().invoke(cli.axis, [*map(str, words)], env=environment)
         signal.signal(signal.SIGTERM, handler)
-        self.output = result.output
+        self.output, self.error = result.output, result.exception
         if isinstance(result.exception, AxisError):
             print(result.exception)
             return result.exception.code

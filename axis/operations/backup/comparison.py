@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 import sqlalchemy as sa
+from msgspec.structs import replace
 
 from axis.durable import create_folder, write_durably
 from axis.errors import AxisError
@@ -26,6 +27,7 @@ from axis.operations.backup.folder import (
     create_private_folder,
     create_timestamp,
 )
+from axis.operations.backup.wal import list_segments
 from axis.privileges import act_as
 from axis.services.installation.resources import use_database
 from axis.services.ledger.divergence import DIVERGENCE_RECORD, Divergence, read_divergence
@@ -35,13 +37,16 @@ from axis.services.ledger.rollback import (
     is_contradicted,
     is_own_checkpoint,
 )
-from axis.services.ledger.stops import find_first_open_log
 from axis.services.recovery.revocations import RECORD_FOLDER, copy_record, list_entries
 from axis.settings import Settings
-from axis.store.checkpoints import find_last_checkpoint
 from axis.store.engine import open_read_connection
 from axis.store.ledger import find_latest_log
-from axis.store.recovery import find_position_before, find_server_start
+from axis.store.recovery import (
+    count_accepted_packages,
+    find_last_acceptance,
+    find_position_before,
+    find_server_start,
+)
 
 
 class SavedHistory(msgspec.Struct, frozen=True):
@@ -49,10 +54,13 @@ class SavedHistory(msgspec.Struct, frozen=True):
 
     checkpoints: Mapping[str, str] = {}  #: the newest one of each log
     copied_at: float = 0.0  #: when the last file backup began, by the clock of the axis
+    streamed_at: float = 0.0  #: when the WAL was last written, by the clock of the backup server
 
 
-def compare_history(backup: BackupFolder, saved: SavedHistory, *, needs_wal: bool) -> None:
+def compare_history(backup: BackupFolder, saved: SavedHistory, *, needs_wal: bool) -> bool:
     """Stop the axis if the backup has a history that this machine lacks. Nothing is committed.
+
+    Return whether the backup has such a history, although a gap covers it by now.
 
     Only the database's account can compare the WAL. Without ``needs_wal``, that is also left out
     if PostgreSQL does not answer, because nothing can stream or sign then.
@@ -63,7 +71,7 @@ def compare_history(backup: BackupFolder, saved: SavedHistory, *, needs_wal: boo
     settings = backup.settings
     with act_as(backup.service):
         if not settings.path(settings.notary.salt_key).exists():
-            return  # a machine without keys can neither sign nor back up its files
+            return False  # a machine without keys can neither sign nor back up its files
         found = read_divergence(settings)
     if found is None:
         try:
@@ -72,48 +80,66 @@ def compare_history(backup: BackupFolder, saved: SavedHistory, *, needs_wal: boo
             if needs_wal:
                 raise
             has_other_wal = False
+        if has_other_wal:
+            with act_as(backup.database_account):
+                streamed_at = list_segments(backup.wal)[-1].stat().st_mtime
+            saved = replace(saved, streamed_at=streamed_at)
         with act_as(backup.service), use_database(settings.database_url) as engine:
-            found = compare_ledger(engine, settings, saved, has_other_wal=has_other_wal)
-    if found is not None:
-        fetch_revocations(backup)
-        raise found.error
+            found = compare_ledger(engine, settings, saved)
+    if found is None:
+        return False
+    fetch_revocations(backup)
+    with (
+        act_as(backup.service),
+        use_database(settings.database_url) as engine,
+        open_read_connection(engine) as connection,
+    ):
+        if not found.is_covered(connection):
+            raise found.error
+    return True
 
 
-def compare_ledger(
-    engine: sa.Engine, settings: Settings, saved: SavedHistory, *, has_other_wal: bool = False
-) -> Divergence | None:
-    """Record and return a divergence, if the backup's checkpoints or its WAL show one."""
+def compare_ledger(engine: sa.Engine, settings: Settings, saved: SavedHistory) -> Divergence | None:
+    """Record and return a divergence, if the checkpoints show one or ``streamed_at`` is set."""
     unknown = [n for n in saved.checkpoints.values() if not is_own_checkpoint(settings, n)]
-    if not (unknown or has_other_wal):
+    if not (unknown or saved.streamed_at):
         return None
     with open_read_connection(engine) as connection:
-        notes = tuple(note for note in unknown if _is_other_history(connection, settings, note))
-        if not (notes or has_other_wal):
+        notes = {
+            n: log for n in unknown if (log := _find_contradicted_log(connection, settings, n))
+        }
+        if not (notes or saved.streamed_at):
             return None
-        # Everything that was signed before the last file backup precedes the snapshot. If that
-        # backup has no other checkpoint, it may precede the snapshot itself.
-        common = find_position_before(connection, datetime.fromtimestamp(saved.copied_at, UTC))
-        log, size = find_signed_position(connection)
-        last, started_at = find_last_checkpoint(connection, log), find_server_start(connection)
-        is_recent = bool(last and started_at and last.signed_at > started_at)
+        # This machine's own history before the last file backup precedes the snapshot.
+        copied_at = datetime.fromtimestamp(saved.copied_at, UTC)
+        common = find_position_before(connection, copied_at)
+        # If that backup has no other checkpoint, the snapshot may be later. The second history then
+        # begins after the backup's last WAL, and at the latest with PostgreSQL's start.
+        ended_at = copied_at
+        if not notes:
+            bounds = (datetime.fromtimestamp(saved.streamed_at, UTC), find_server_start(connection))
+            ended_at = min((at for at in bounds if at and at > copied_at), default=copied_at)
+        log = max(notes.values(), default=0) or find_position_before(connection, ended_at)[0]
         found = Divergence(
             path=str(settings.path(settings.backup.path)),
             found_at=create_timestamp(),
-            log=find_latest_log(connection) or datetime.now(UTC).year,
-            is_forked=(log, size) > common and (bool(notes) or is_recent),
+            log=log or find_latest_log(connection) or datetime.now(UTC).year,
             common=common,
-            notes=notes,
+            notes=tuple(notes),
+            has_signed=find_signed_position(connection) > common,
+            accepted=count_accepted_packages(connection, since=ended_at),
+            parted_at=find_last_acceptance(connection, before=ended_at),
+            ended_at=ended_at,
         )
     write_durably(settings.path(DIVERGENCE_RECORD), msgspec.json.encode(found))
     return found
 
 
-def _is_other_history(connection: sa.Connection, settings: Settings, note: str) -> bool:
+def _find_contradicted_log(connection: sa.Connection, settings: Settings, note: str) -> int | None:
     if (signed := authenticate_checkpoint(connection, settings, note)) is None:
-        return False
+        return None
     log = parse_log_number(signed.origin)
-    is_open = log >= find_first_open_log(connection)
-    return is_open and is_contradicted(connection, settings, log, signed)
+    return log if is_contradicted(connection, settings, log, signed) else None
 
 
 def fetch_revocations(backup: BackupFolder) -> None:
@@ -135,9 +161,6 @@ def keep_other_history(backup: BackupFolder) -> None:
     with act_as(backup.service):
         if (found := read_divergence(settings)) is None:
             return
-        with use_database(settings.database_url) as engine, open_read_connection(engine) as link:
-            if not found.is_covered(link):
-                return
     if not os.access(backup.path, os.W_OK):
         raise AxisError("backup.history-waiting", path=found.path)
     if found.path == str(backup.path) and backup.files.exists():

@@ -122,7 +122,8 @@ def change_recipient(
         files.back_up_files(backup, config, may_change_key=True)
         with record_outcome(backup, "files"), backup.open_files():
             writer = files.create_version_writer(backup)
-            for version in list_all_versions(backup.path):
+            folders = (backup.path, *backup.path.glob("history-*"))
+            for version in (each for path in folders for each in list_all_versions(path)):
                 key_id = get_key_id(version)
                 if old and key_id == compute_key_id(str(old.to_public())) and is_intact(version):
                     writer.renew(version, read_version(version, old))

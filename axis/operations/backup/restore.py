@@ -62,6 +62,7 @@ class RestorePlan:
     has_later_wal: bool = False
     saved_settings: bytes = field(default=b"", repr=False)  #: the confirmed content of ``config``
     lost_keys: tuple[Path, ...] = ()  #: neither the machine nor the backup has them
+    has_later_settings: bool = False  #: a reverted machine gets them only with the recovery key
 
 
 def plan_restore(
@@ -98,8 +99,9 @@ def plan_restore(
         is_known = record or config == confirmation.CONFIG or _is_roots_own(manifest, writer)
         if must_confirm and not (is_known or can_replace(writer, config)):
             raise AxisError("backup.unconfirmed", values=f"AXIS_CONFIG = {named!r}")
-    is_lost = bool(
-        saved and config and (not config.exists() or _is_left_over(saved, config, read, record))
+    is_lost = bool(saved and config) and (
+        not (config and config.exists())
+        or _is_left_over(saved, config, read, record, has_key=recovery_key is not None)
     )
     content = read(saved[-1]) if is_lost else b""
     variables = list_settings_variables()
@@ -148,6 +150,7 @@ def plan_restore(
         has_later_wal=has_later_wal,
         saved_settings=content,
         lost_keys=lost_keys,
+        has_later_settings=not is_lost and _has_later_settings(backup, saved),
     )
 
 
@@ -191,6 +194,13 @@ def _require_readable(backup: BackupFolder, writer: pwd.struct_passwd, *, is_dri
 def _is_roots_own(manifest: files.BackupManifest, writer: pwd.struct_passwd) -> bool:
     """Return whether the backup is of a trial that root runs without any service account."""
     return manifest.owner == writer.pw_name == "root" and not has_os_account(SERVICE_ACCOUNT)
+
+
+def _has_later_settings(backup: BackupFolder, saved: list[Path]) -> bool:
+    with act_as(backup.service):
+        if not (backup.config and saved and read_divergence(backup.settings)):
+            return False
+        return not files.find_copies(backup, backup.config, saved[-1:])
 
 
 def _find_service(
@@ -246,11 +256,19 @@ def _require_confirmed(
 
 
 def _is_left_over(
-    saved: list[Path], config: Path, read: Callable[[Path], bytes], record: dict[str, str]
+    saved: list[Path],
+    config: Path,
+    read: Callable[[Path], bytes],
+    record: dict[str, str],
+    *,
+    has_key: bool,
 ) -> bool:
-    """Return whether a machine without production has an earlier version of the settings."""
+    """Return whether a reverted machine, or one without production, has earlier settings."""
     settings = load_settings(config)
-    if settings.path(settings.notary.salt_key).exists() and not settings.is_drill:
+    with act_as_owner(config, settings.path("")):
+        is_reverted = has_key and read_divergence(settings) is not None
+    is_production = settings.path(settings.notary.salt_key).exists() and not settings.is_drill
+    if is_production and not is_reverted:
         return False
     with act_as_owner(config):
         content = config.read_bytes()
@@ -298,6 +316,8 @@ def _restore(plan: RestorePlan, report_end: Callable[[datetime], None]) -> bool:
             end = find_replay_end(backup, plan.generation, url)
             if not (plan.until or backup.sqlite) and _lacks_last_segments(plan, url):
                 raise AxisError("backup.incomplete", path="wal/", end=format_until(end))
+            with act_as(backup.service), use_database(url) as engine:
+                upgrade_database(engine)  # it refuses a later release's, before any file changes
             # 2. Restore the files, and record the restore in the database.
             is_proven = _restore_files(plan) and not (plan.until or backup.sqlite)
             with act_as(backup.service):
@@ -362,7 +382,7 @@ def _leave_divergence(settings: Settings, divergence: Divergence) -> None:
     """Keep the checkpoints and tiles of this machine's second history apart from the backup's."""
     aside = settings.path(settings.notary.tiles) / f".before-{divergence.found_at}"
     for checkpoint in (
-        get_signer_state_folder(settings).glob("[0-9]*") if divergence.is_forked else ()
+        get_signer_state_folder(settings).glob("[0-9]*") if divergence.has_signed else ()
     ):
         if int(checkpoint.name) >= divergence.common[0] and not (aside / "complete").exists():
             create_folder(aside)
@@ -391,7 +411,6 @@ def _require_unused(plan: RestorePlan) -> None:
 
 def _prepare_database(url: str, settings: Settings, *, is_proven: bool) -> bool:
     with use_database(url) as engine:
-        upgrade_database(engine)
         if not settings.bodies.url:  # the backup keeps purged content for its older generations
             bodies = open_body_store(settings)
             for digest in iter_content_digests(engine, is_purged=True):

@@ -97,12 +97,14 @@ def inspect_share(settings: Settings, timeout_s: float) -> ShareStatus:
     return replace(status, problem=known.problem) if status.is_sandboxed else status
 
 
-def compare_checkpoints(engine: sa.Engine, settings: Settings) -> None:
-    """Stop the axis if the backup answers promptly, and has a checkpoint of another history."""
+def compare_checkpoints(engine: sa.Engine, settings: Settings) -> str:
+    """Stop the axis if the backup has another history's checkpoint. Return its problem, if any."""
     if settings.backup.path and read_divergence(settings) is None:
         known = read_share_record(settings)
         status = probe_folder(Path(known.path), known.mount, COMPARISON_TIMEOUT_S, is_reader=True)
         compare_ledger(engine, settings, status.history)
+        return status.problem
+    return ""
 
 
 def compare_with_share(settings: Settings, config: Path | None) -> None:
@@ -116,7 +118,8 @@ def compare_with_share(settings: Settings, config: Path | None) -> None:
         raise AxisError(
             "backup.folder", path=read_share_record(settings).path, reason=status.problem
         )
-    compare_history(backup, status.history, needs_wal=True)
+    if compare_history(backup, status.history, needs_wal=True):
+        raise AxisError("backup.history-waiting", path=str(backup.path))
 
 
 def _read_share(
@@ -153,8 +156,8 @@ def open_share(settings: Settings, config: Path | None = None) -> BackupFolder:
     service, known = _find_service(settings, config), read_share_record(settings)
     backup, status = _read_share(settings, config, PROBE_TIMEOUT_S)
     if backup:
-        keep_other_history(backup)
-        compare_history(backup, status.history, needs_wal=False)
+        if compare_history(backup, status.history, needs_wal=False):
+            keep_other_history(backup)
         with act_as(service):
             status = probe_folder(Path(known.path), known.mount)
     if backup and not status.problem:

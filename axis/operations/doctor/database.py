@@ -19,6 +19,7 @@ from axis.operations.doctor.disks import (
 )
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.installation.alarms import find_check_result
+from axis.services.ledger.divergence import read_divergence
 from axis.settings import load_settings
 from axis.store.checks import (
     BACKUP_SLOT,
@@ -129,6 +130,8 @@ def check_backup(context: CheckContext, findings: CheckFindings) -> None:
 
 def _check_replication(context: CheckContext, findings: CheckFindings) -> None:
     settings, limits = context.settings, context.settings.backup
+    if read_divergence(settings):  # the stream is held back, and the usual remedies would harm
+        return
     with transaction(context.engine) as connection:
         if are_commits_blocked(connection):
             findings.add(AxisError("doctor.commits-blocked"))

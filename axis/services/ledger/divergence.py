@@ -7,6 +7,7 @@ the write-ahead log. It stops the axis until a restore removes it, or until a ga
 from __future__ import annotations
 
 from contextlib import suppress
+from datetime import datetime
 from typing import Final
 
 import msgspec
@@ -26,16 +27,26 @@ class Divergence(msgspec.Struct, frozen=True, kw_only=True):
 
     path: str  #: the backup folder
     found_at: str  #: as a file name
-    log: int  #: the database's newest log at that time
-    is_forked: bool  #: this machine has signed since it went back in time
+    log: int  #: the log in which the backup's history ends
     common: tuple[int, int]  #: the log and size up to which both histories certainly agree
     notes: tuple[str, ...]  #: the backup's checkpoints that the database contradicts
+    has_signed: bool  #: this machine may have signed since it went back in time
+    accepted: int  #: the packages that it has accepted since
+    parted_at: datetime | None  #: when the last package of both histories was accepted
+    ended_at: datetime  #: roughly when the backup's history ends
 
     @property
     def error(self) -> AxisError:
-        """The reason for the stop, with the command that ends it."""
-        code = "notary.backup-forked" if self.is_forked else "notary.backup-ahead"
-        return AxisError(code, path=self.path)
+        """The reason for the stop. A restore is the remedy if it loses no package."""
+        if not self.accepted:
+            return AxisError("notary.backup-ahead", path=self.path)
+        return AxisError(
+            "notary.backup-forked",
+            path=self.path,
+            count=self.accepted,
+            since=self.parted_at.isoformat() if self.parted_at else "–",
+            until=self.ended_at.isoformat(),
+        )
 
     def is_covered(self, connection: sa.Connection) -> bool:
         """Return whether the administrators have stated a gap since."""

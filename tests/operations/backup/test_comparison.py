@@ -11,20 +11,28 @@ import shutil
 import subprocess
 import tempfile
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from pathlib import Path
+from types import SimpleNamespace
 from urllib.parse import urlsplit
 
+import pyrage
 import pytest
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL, find_postgresql
 from axis.errors import AxisError
 from axis.operations.backup.postgresql import build_connection_variables
+from axis.services.installation.resources import open_sealer
 from axis.settings import load_settings
+from axis.store.engine import transaction
+from axis.store.ledger import append_ledger_entries
 from axis.workers.notary.process import sequence_pending_entries
 from axis.workers.serve.prepare import prepare_installation
 from tests.operations.backup.test_wal import query
-from tests.support.backup_site import Site, site
+from tests.support.backup_site import Site, read_tree, site
+from tests.support.ledger import sealed
 from tests.support.mailbox import wait_for
+from tests.support.restorable_axis import state_gap
 
 __all__ = ["site"]
 
@@ -101,6 +109,83 @@ def test_both_histories_are_kept_if_the_machine_has_signed_meanwhile(site, entri
         (kept,) = map(hash_files, site.backup.glob("history-*"))
         names = {name for name in before if name.parts[1:] and not name.name.startswith(".")}
         assert {name: kept[name][0] for name in names} == {name: before[name][0] for name in names}
+
+
+def test_a_restore_is_advised_if_the_machine_has_signed_no_package(site):
+    lose_work(site, 3)
+    with without_share(site), site.connect() as engine:
+        with transaction(engine) as connection:
+            append_ledger_entries(connection, sealed(open_sealer(site.settings), 5, 77_000))
+        sequence_pending_entries(engine, site.settings)
+    assert find_stop(site) == "notary.backup-ahead"
+    assert site.run("restore", site.backup, "--yes") == "ok"
+    site.resume()
+    site.work()
+    assert [site.run(*words) for words in WRITERS] == ["ok"] * 4
+    assert len(list(site.home.glob("ledger/.before-*/*.checkpoint"))) == 1
+
+
+def test_a_gap_that_was_stated_without_the_share_covers_its_history(site):
+    lose_work(site, 3)
+    checkpoint = next(site.backup.glob("files/signed/2*")).read_bytes()
+    with without_share(site):
+        site.run("recovery", "resume", "--from", "2020-01-01", "--why", "thử")
+        assert "recovery.backup-uncompared" in site.output
+        with site.connect() as engine:
+            state_gap(
+                SimpleNamespace(engine=engine, settings=site.settings), since=datetime.now(UTC)
+            )
+        site.work()
+    site.work()
+    assert site.run("backup", "compare") == "backup.history-waiting"
+    assert [site.run(*words) for words in WRITERS] == ["ok"] * 4
+    assert [p.read_bytes() for p in site.backup.glob("history-*/files/signed/2*")] == [checkpoint]
+
+
+def test_a_new_recovery_key_also_protects_a_kept_history(site):
+    old, new = site.root / "old.key", site.root / "new.key"
+    assert site.run("backup", "key", "--yes", "--output", old) == "ok"
+    lose_work(site, 3)
+    assert find_stop(site) == "notary.backup-ahead"
+    site.resume()
+    assert site.run("backup") == "ok"
+    assert site.run("backup", "key", "--yes", "--output", new, "--recovery-key", old) == "ok"
+    key = pyrage.x25519.Identity.from_str(new.read_text().split()[-1])
+    assert list(site.backup.glob("history-*/**/*.age"))
+    assert all(pyrage.decrypt(path.read_bytes(), [key]) for path in site.backup.rglob("*.age"))
+
+
+def test_a_restore_brings_back_the_settings_and_the_recovery_key_from_after_the_snapshot(site):
+    old, new = site.root / "old.key", site.root / "new.key"
+    assert site.run("backup", "key", "--yes", "--output", old) == "ok"
+    earlier = site.config.read_bytes()
+    copy(site.home, site.root / "snapshot")
+    assert site.run("backup", "key", "--yes", "--output", new) == "ok"
+    later = site.config.read_bytes()
+    site.work()
+    assert site.run("backup") == "ok"
+    copy(site.root / "snapshot", site.home)
+    site.config.write_bytes(earlier)
+    assert find_stop(site) == "notary.backup-ahead"
+    assert site.run("restore", site.backup) == "ok"
+    assert "--recovery-key" in site.output
+    assert site.run("restore", site.backup, "--yes", "--recovery-key", new) == "ok"
+    assert site.config.read_bytes() == later
+    site.resume()
+    assert site.run("backup") == "ok"
+
+
+def test_the_database_of_a_later_release_is_refused_before_any_file_changes(site):
+    copy(site.home, site.root / "snapshot")
+    site.work()
+    with site.connect() as engine, transaction(engine) as connection:
+        connection.exec_driver_sql("update alembic_version set version_num = '9999_later'")
+    assert site.run("backup") == "ok"
+    copy(site.root / "snapshot", site.home)
+    before = read_tree(site.home)
+    assert site.run("restore", site.backup, "--yes") == "store.schema-outdated"
+    assert site.error.facts["problem"] == "store.schema-newer"
+    assert before.items() <= read_tree(site.home).items()
 
 
 def test_a_job_that_may_not_keep_the_other_history_writes_nothing(site, monkeypatch):
@@ -237,6 +322,8 @@ def test_the_wal_shows_a_loss_of_the_last_minute(streaming, is_synchronous):
 def test_the_wal_shows_a_loss_after_the_machine_has_written_beyond_it(streaming):
     streaming.lose_last_minute()
     streaming.work(500)
+    with streaming.stopped():  # a reboot does not hide what the machine has accepted
+        pass
     before = hash_files(streaming.backup / "wal")
     assert streaming.run("backup", "compare") == "notary.backup-forked"
     streaming.resume()
