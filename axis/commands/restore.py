@@ -86,6 +86,7 @@ def restore(
     """
     from axis.operations.backup.recovery_key import read_recovery_key
     from axis.operations.backup.restore import plan_restore, run_restore
+    from axis.services.ledger.divergence import read_divergence
 
     plan = plan_restore(
         folder,
@@ -127,6 +128,7 @@ def restore(
     except AxisError as error:
         if getattr(error.__cause__ or error.__context__, "errno", None) == errno.EADDRINUSE:
             raise AxisError("backup.in-use", path=str(plan.data)) from error
+    is_new_machine = plan.config and not read_divergence(settings)
     is_stopped = run_restore(
         plan,
         lambda end: print_message(
@@ -140,5 +142,5 @@ def restore(
             "ledger entries may be lost, so two administrators must run `axis recovery resume` "
             "once the database is running"
         )
-    page = "docs/operate/disaster.md" if plan.config else "docs/operate/backup.md"
+    page = "docs/operate/disaster.md" if is_new_machine else "docs/operate/backup.md"
     print_message("the remaining steps are in {page}", page=resolve_manual_references(page))

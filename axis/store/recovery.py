@@ -82,13 +82,6 @@ def count_accepted_packages(connection: sa.Connection, *, since: datetime) -> in
     return connection.scalar(query) or 0
 
 
-def find_last_acceptance(connection: sa.Connection, *, before: datetime) -> datetime | None:
-    """Return when the last package up to a time was accepted."""
-    c = PACKAGE.c
-    query = sa.select(c.decided_at).where(c.accepted, c.decided_at <= before)
-    return connection.scalar(query.order_by(c.decided_at.desc()).limit(1))
-
-
 def identify_server(connection: sa.Connection) -> str:
     """Return the result of :data:`SERVER_IDENTITY_QUERY`."""
     return str(connection.scalar(sa.text(SERVER_IDENTITY_QUERY)))

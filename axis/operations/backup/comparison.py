@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -33,17 +33,16 @@ from axis.services.installation.resources import use_database
 from axis.services.ledger.divergence import DIVERGENCE_RECORD, Divergence, read_divergence
 from axis.services.ledger.rollback import (
     authenticate_checkpoint,
-    find_signed_position,
     is_contradicted,
     is_own_checkpoint,
 )
 from axis.services.recovery.revocations import RECORD_FOLDER, copy_record, list_entries
 from axis.settings import Settings
+from axis.store.checkpoints import list_final_checkpoints
 from axis.store.engine import open_read_connection
 from axis.store.ledger import find_latest_log
 from axis.store.recovery import (
     count_accepted_packages,
-    find_last_acceptance,
     find_position_before,
     find_server_start,
 )
@@ -106,7 +105,7 @@ def compare_ledger(engine: sa.Engine, settings: Settings, saved: SavedHistory) -
         return None
     with open_read_connection(engine) as connection:
         notes = {
-            n: log for n in unknown if (log := _find_contradicted_log(connection, settings, n))
+            n: end for n in unknown if (end := _find_contradicted_position(connection, settings, n))
         }
         if not (notes or saved.streamed_at):
             return None
@@ -116,30 +115,39 @@ def compare_ledger(engine: sa.Engine, settings: Settings, saved: SavedHistory) -
         # If that backup has no other checkpoint, the snapshot may be later. The second history then
         # begins after the backup's last WAL, and at the latest with PostgreSQL's start.
         ended_at = copied_at
-        if not notes:
-            bounds = (datetime.fromtimestamp(saved.streamed_at, UTC), find_server_start(connection))
-            ended_at = min((at for at in bounds if at and at > copied_at), default=copied_at)
-        log = max(notes.values(), default=0) or find_position_before(connection, ended_at)[0]
+        if not notes:  # a doubt must count packages, because a restore would discard them
+            streamed_at = datetime.fromtimestamp(saved.streamed_at, UTC)
+            ended_at = max(copied_at, min(streamed_at, find_server_start(connection) or copied_at))
+        log = (
+            max(notes.values(), default=(0, 0))[0] or find_position_before(connection, ended_at)[0]
+        )
+        own = [(each.log, each.size) for each in list_final_checkpoints(connection)]
         found = Divergence(
             path=str(settings.path(settings.backup.path)),
             found_at=create_timestamp(),
             log=log or find_latest_log(connection) or datetime.now(UTC).year,
             common=common,
             notes=tuple(notes),
-            has_signed=find_signed_position(connection) > common,
             accepted=count_accepted_packages(connection, since=ended_at),
-            parted_at=find_last_acceptance(connection, before=ended_at),
-            ended_at=ended_at,
+            own_entries=_count_entries(own, common),
+            other_entries=_count_entries(notes.values(), common),
         )
     write_durably(settings.path(DIVERGENCE_RECORD), msgspec.json.encode(found))
     return found
 
 
-def _find_contradicted_log(connection: sa.Connection, settings: Settings, note: str) -> int | None:
+def _find_contradicted_position(
+    connection: sa.Connection, settings: Settings, note: str
+) -> tuple[int, int] | None:
     if (signed := authenticate_checkpoint(connection, settings, note)) is None:
         return None
     log = parse_log_number(signed.origin)
-    return log if is_contradicted(connection, settings, log, signed) else None
+    return (log, signed.size) if is_contradicted(connection, settings, log, signed) else None
+
+
+def _count_entries(ends: Iterable[tuple[int, int]], start: tuple[int, int]) -> int:
+    """Return how many entries follow a position, given the log and size of each log's end."""
+    return sum(size - start[1] * (log == start[0]) for log, size in ends if (log, size) > start)
 
 
 def fetch_revocations(backup: BackupFolder) -> None:

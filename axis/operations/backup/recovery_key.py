@@ -129,6 +129,10 @@ def change_recipient(
                     writer.renew(version, read_version(version, old))
                 elif key_id != compute_key_id(recipient):
                     version.unlink()
+            for history in () if old else folders[1:]:  # it must not be left without any keys
+                for version in list_all_versions(backup.path):
+                    if not (copy := history / version.relative_to(backup.path)).exists():
+                        files.copy_file(version, copy)
         record_exposed_files(backup)
 
 

@@ -382,7 +382,7 @@ def _leave_divergence(settings: Settings, divergence: Divergence) -> None:
     """Keep the checkpoints and tiles of this machine's second history apart from the backup's."""
     aside = settings.path(settings.notary.tiles) / f".before-{divergence.found_at}"
     for checkpoint in (
-        get_signer_state_folder(settings).glob("[0-9]*") if divergence.has_signed else ()
+        get_signer_state_folder(settings).glob("[0-9]*") if divergence.own_entries else ()
     ):
         if int(checkpoint.name) >= divergence.common[0] and not (aside / "complete").exists():
             create_folder(aside)

@@ -7,7 +7,6 @@ the write-ahead log. It stops the axis until a restore removes it, or until a ga
 from __future__ import annotations
 
 from contextlib import suppress
-from datetime import datetime
 from typing import Final
 
 import msgspec
@@ -30,10 +29,9 @@ class Divergence(msgspec.Struct, frozen=True, kw_only=True):
     log: int  #: the log in which the backup's history ends
     common: tuple[int, int]  #: the log and size up to which both histories certainly agree
     notes: tuple[str, ...]  #: the backup's checkpoints that the database contradicts
-    has_signed: bool  #: this machine may have signed since it went back in time
-    accepted: int  #: the packages that it has accepted since
-    parted_at: datetime | None  #: when the last package of both histories was accepted
-    ended_at: datetime  #: roughly when the backup's history ends
+    accepted: int  #: the packages that this machine has accepted since it went back in time
+    own_entries: int  #: the entries that it has signed after ``common``
+    other_entries: int  #: the same for the backup, without those that only its WAL has
 
     @property
     def error(self) -> AxisError:
@@ -41,11 +39,7 @@ class Divergence(msgspec.Struct, frozen=True, kw_only=True):
         if not self.accepted:
             return AxisError("notary.backup-ahead", path=self.path)
         return AxisError(
-            "notary.backup-forked",
-            path=self.path,
-            count=self.accepted,
-            since=self.parted_at.isoformat() if self.parted_at else "–",
-            until=self.ended_at.isoformat(),
+            "notary.backup-forked", path=self.path, own=self.own_entries, other=self.other_entries
         )
 
     def is_covered(self, connection: sa.Connection) -> bool:

@@ -96,6 +96,7 @@ def test_both_histories_are_kept_if_the_machine_has_signed_meanwhile(site, entri
     before = hash_files(site.backup)
     (checkpoint,) = (path.read_bytes() for path in site.home.glob("notary.key.signed/2*"))
     assert {site.run(*words) for words in WRITERS} == {"notary.backup-forked"}
+    assert (site.error.facts["own"], site.error.facts["other"]) == (entries, 3)
     assert find_stop(site) == "notary.backup-forked"
     assert hash_files(site.backup) == before
     if remedy == "restore":
@@ -142,16 +143,18 @@ def test_a_gap_that_was_stated_without_the_share_covers_its_history(site):
     assert [p.read_bytes() for p in site.backup.glob("history-*/files/signed/2*")] == [checkpoint]
 
 
-def test_a_new_recovery_key_also_protects_a_kept_history(site):
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_a_new_recovery_key_also_protects_a_kept_history(site, is_lost):
     old, new = site.root / "old.key", site.root / "new.key"
     assert site.run("backup", "key", "--yes", "--output", old) == "ok"
     lose_work(site, 3)
     assert find_stop(site) == "notary.backup-ahead"
     site.resume()
     assert site.run("backup") == "ok"
-    assert site.run("backup", "key", "--yes", "--output", new, "--recovery-key", old) == "ok"
+    opening = () if is_lost else ("--recovery-key", old)
+    assert site.run("backup", "key", "--yes", "--output", new, *opening) == "ok"
     key = pyrage.x25519.Identity.from_str(new.read_text().split()[-1])
-    assert list(site.backup.glob("history-*/**/*.age"))
+    assert list(site.backup.glob("history-*/**/salt.key/*.age"))
     assert all(pyrage.decrypt(path.read_bytes(), [key]) for path in site.backup.rglob("*.age"))
 
 
@@ -319,8 +322,11 @@ def test_the_wal_shows_a_loss_of_the_last_minute(streaming, is_synchronous):
 
 
 @pytest.mark.system
-def test_the_wal_shows_a_loss_after_the_machine_has_written_beyond_it(streaming):
+@pytest.mark.parametrize("skew_s", [0, -3600])
+def test_the_wal_shows_a_loss_after_the_machine_has_written_beyond_it(streaming, skew_s):
     streaming.lose_last_minute()
+    for path in streaming.backup.glob("wal/0*"):  # the backup server has a clock of its own
+        os.utime(path, (path.stat().st_mtime + skew_s,) * 2)
     streaming.work(500)
     with streaming.stopped():  # a reboot does not hide what the machine has accepted
         pass
