@@ -58,7 +58,8 @@ def test_a_unit_starts_a_command_and_reaches_nothing_else_of_the_machine(unit: s
     if "User" in service:
         assert (service["User"] != "root", service["CapabilityBoundingSet"]) == (True, "")
     else:  # these act as two accounts
-        assert unit in {f"axis-backup{name}.service" for name in ("", "-verify", "-repair")}
+        jobs = ("", "-verify", "-repair", "-compare")
+        assert unit in {f"axis-backup{name}.service" for name in jobs}
         assert "CAP_DAC_OVERRIDE" not in service["CapabilityBoundingSet"]
     assert service["ProtectSystem"] == "strict"
     assert service["NoNewPrivileges"] == "yes"
