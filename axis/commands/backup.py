@@ -223,6 +223,8 @@ def compare(session: CommandSession) -> None:
     config = session.find_settings_file()
     if (settings := load_settings(config)).backup.path:
         compare_with_share(settings, config)
+    else:
+        print_message("no backup is configured, so nothing was compared")
 
 
 @contextmanager
