@@ -27,8 +27,7 @@ from axis.settings import load_settings
 from axis.store.engine import transaction
 from axis.store.ledger import append_ledger_entries
 from axis.workers.notary.process import sequence_pending_entries
-from axis.workers.serve.prepare import prepare_installation
-from tests.operations.backup.test_wal import query
+from tests.operations.backup.test_wal import prepare_stream, query
 from tests.support.backup_site import Site, read_tree, site
 from tests.support.ledger import sealed
 from tests.support.mailbox import wait_for
@@ -251,14 +250,9 @@ class StreamingSite(Site):
     """A site whose PostgreSQL a test streams from, and reverts together with the home."""
 
     def __init__(self, root: Path, server: PrivatePostgreSQL) -> None:
-        super().__init__(root, url := server.create_database("axis"))
-        self.server, self.owner, parts = server, None if os.getuid() else "nobody", urlsplit(url)
-        self.environment |= {"PGHOST": "127.0.0.1", "PGUSER": parts.username}
-        self.environment["PGPASSWORD"] = parts.password
-        prepare_installation(self.settings)
-        self.work()
-        query(server, "select pg_create_physical_replication_slot('axis_backup', true)")
-        assert self.run("backup") == "ok"
+        super().__init__(root, server.create_database("axis"))
+        self.server = server
+        prepare_stream(self, server)
 
     def stream(self) -> None:
         """Do what ``axis-wal`` does, until the backup has all of the log."""

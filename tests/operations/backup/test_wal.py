@@ -36,19 +36,24 @@ def query(server: PrivatePostgreSQL, statement: str) -> object:
         engine.dispose()
 
 
+def prepare_stream(site, server):
+    """Give a site its first work, a replication slot and a backup."""
+    site.owner, parts = "nobody" if os.getuid() == 0 else None, urlsplit(site.settings.database.url)
+    site.environment |= {"PGHOST": "127.0.0.1", "PGUSER": parts.username}
+    site.environment["PGPASSWORD"] = parts.password
+    prepare_installation(site.settings)
+    site.work()
+    query(server, "select pg_create_physical_replication_slot('axis_backup', true)")
+    assert site.run("backup") == "ok"
+
+
 @pytest.fixture
 def site(own_postgresql: PrivatePostgreSQL, readable_program: str) -> Iterator[Site]:
     """An installation with one package, a generation and a replication slot."""
     with tempfile.TemporaryDirectory() as name:
         Path(name).chmod(0o755)
-        made = Site(Path(name), url := own_postgresql.create_database("axis"))
-        made.owner, parts = "nobody" if os.getuid() == 0 else None, urlsplit(url)
-        made.environment |= {"PGHOST": "127.0.0.1", "PGUSER": parts.username}
-        made.environment["PGPASSWORD"] = parts.password
-        prepare_installation(made.settings)
-        made.work()
-        query(own_postgresql, "select pg_create_physical_replication_slot('axis_backup', true)")
-        assert made.run("backup") == "ok"
+        made = Site(Path(name), own_postgresql.create_database("axis"))
+        prepare_stream(made, own_postgresql)
         yield made
     load_settings()  # a drill's isolation ends with other settings
 
