@@ -453,8 +453,9 @@ def _open_session(context: click.Context, lang: str | None, config: str | None) 
     session = CommandSession(lang=lang, config=config, adapters=adapter_processes)
     context.obj = session
     context.call_on_close(session.close)
+    session.words = words = context.meta["axis.words"]
     # A person who returns may be the only one who can approve the new roles.
-    session.admits_departed = context.meta["axis.words"][:2] == ["admin", "approve"]
+    session.admits_departed = words[:2] == ["admin", "approve"]
     if "SUDO_UID" in os.environ and os.name == "posix" and os.getuid() != 0:
         try:  # the settings tell whether sudo's caller is to be believed
             session.load_configured_settings()

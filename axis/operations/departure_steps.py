@@ -28,6 +28,7 @@ from axis.store.engine import transaction
 from axis.store.enrollment import select_enrollments
 from axis.store.peers import select_peers
 from axis.store.webhooks import list_webhooks
+from axis.trust.actions import list_actions
 from axis.trust.roles import CONSOLE_PREFIX
 
 _TEXTS: Final = {
@@ -162,7 +163,7 @@ def _iter_issued_credentials(
     connection: sa.Connection, name: str, now: datetime
 ) -> Iterator[tuple[str, str]]:
     """Yield the system of each valid credential that a person issued, and a command to end it."""
-    issuing = ("system token new", "system secret new", "enrollment new")
+    issuing = list_actions(lambda action: action.issues_credential)
     acts = select_admin_actions(connection, who=name, command=issuing, limit=None)
     authors = {name, *(act.arguments.get("recorded_by", name) for act in acts)}  # as set with --by
     enrollments = select_enrollments(connection)

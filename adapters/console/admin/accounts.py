@@ -257,7 +257,6 @@ FORMS: Final = (
         command="console account add",
         has_secrets=True,
         section=SECTION,
-        title=BilingualText(vi="Thêm tài khoản", en="Add an account"),
         description=BilingualText(
             vi="Cán bộ vận hành xử lý lượt chuyển phát, cán bộ quản trị dùng các trang quản trị, "
             "kiểm toán viên chỉ được xem, còn người tra cứu chỉ xem văn bản của một cơ quan.",
@@ -290,7 +289,6 @@ FORMS: Final = (
         command="console account reset",
         has_secrets=True,
         section=SECTION,
-        title=BilingualText(vi="Cấp lại mật khẩu", en="Reset an account"),
         description=BilingualText(
             vi="Cấp mật khẩu và khóa xác thực mới khi người dùng quên mật khẩu hoặc mất điện "
             "thoại.",
@@ -305,7 +303,6 @@ FORMS: Final = (
         path="/admin/account/remove",
         command="console account remove",
         section=SECTION,
-        title=BilingualText(vi="Xóa tài khoản", en="Remove an account"),
         description=BilingualText(
             vi="Nhật ký thao tác và các quyền đã cấp cho tên đăng nhập này vẫn được giữ lại.",
             en="The record of the account's actions and the roles of its name are kept.",
@@ -319,7 +316,6 @@ FORMS: Final = (
         path="/admin/account/roles",
         command="admin role",
         section=SECTION,
-        title=BilingualText(vi="Phân quyền", en="Set roles"),
         description=BilingualText(
             vi="Quyền được cấp cho tài khoản trên trang quản trị có tên này. Nếu không có, quyền "
             "được cấp cho tài khoản hệ điều hành cùng tên trên máy chủ.",
@@ -341,7 +337,6 @@ FORMS: Final = (
         path="/admin/account/revoke-roles",
         command="admin remove",
         section=SECTION,
-        title=BilingualText(vi="Chấm dứt quyền truy cập", en="End a person’s access"),
         description=BilingualText(
             vi="Dùng khi cán bộ nghỉ việc hoặc chuyển công tác. Nhật ký thao tác vẫn được giữ lại.",
             en="Use this form when a person leaves. The record of their actions is kept.",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
@@ -24,7 +24,7 @@ from axis.services.accounts.guard import EffectGuard, is_reviewed
 from axis.services.accounts.sessions import ConsoleUser
 from axis.trust.effect_texts import describe_effect
 from axis.trust.effects import ChangeEffect
-from axis.trust.roles import REQUIRED_ROLES, requires_approval
+from axis.trust.roles import REQUIRED_ROLES, requires_approval, select_rules
 
 if TYPE_CHECKING:
     from axis.store.administrators import ApprovalRequest
@@ -53,7 +53,14 @@ class PlannedAction:
     def needs_approval(self) -> bool:
         """Whether the form, or any part of its effect, requires a second person."""
         commands = (self.form.command, *(self.effect.commands if self.effect else ()))
-        return requires_approval(commands, self.request.installation.settings.people.two_persons)
+        return requires_approval(commands, self.rules)
+
+    @property
+    def rules(self) -> Sequence[str]:
+        """The entries of ``[people] two_persons`` that apply to the form."""
+        return select_rules(
+            self.form.command, self.request.installation.settings.people.two_persons
+        )
 
     def describe_effect(self) -> list[str]:
         """Return sentences about the effect in the user's language."""
@@ -83,7 +90,7 @@ class PlannedAction:
         """Make the change, unless its effect is no longer the planned one."""
         guard = replace(create_guard(self.request, self.form.command), previewed=self.effect)
         if not self.needs_approval:
-            guard.rules = self.request.installation.settings.people.two_persons
+            guard.rules = self.rules
         with guard.expect(self.digest):
             result = self.plan.apply()
         self.request.installation.offices.expire()  # the next page must show the change

@@ -237,7 +237,6 @@ FORMS: Final = (
         path="/admin/certificate/register",
         command="cert register",
         section=SECTION,
-        title=BilingualText(vi="Đăng ký chứng thư số", en="Register a signing certificate"),
         description=BilingualText(
             vi="Trục chỉ tiếp nhận văn bản ký bằng chứng thư số đã đăng ký cho cơ quan gửi. Có "
             "thể đăng ký chứng thư số mới trước khi chứng thư số cũ hết hạn.",
@@ -275,7 +274,6 @@ FORMS: Final = (
         path="/admin/certificate/revoke",
         command="cert revoke",
         section=SECTION,
-        title=BilingualText(vi="Thu hồi chứng thư số", en="Revoke a certificate"),
         description=BilingualText(
             vi="Thao tác này chỉ có hiệu lực trên Trục và không ảnh hưởng tới văn bản đã tiếp "
             "nhận. Nếu khóa riêng bị mất hoặc lộ, hãy báo cả cho tổ chức chứng thực.",

@@ -300,7 +300,6 @@ FORMS: Final = (
         command="system token new",
         has_secrets=True,
         section=SECTION,
-        title=BilingualText(vi="Cấp mã truy cập", en="Issue an access token"),
         description=BilingualText(
             vi="Hệ thống dùng mã truy cập để gọi API của Trục. Mã chỉ hiển thị một lần.",
             en="A system uses an access token to call the API. The token is shown only once.",
@@ -321,7 +320,6 @@ FORMS: Final = (
         path="/admin/token/revoke",
         command="system token revoke",
         section=SECTION,
-        title=BilingualText(vi="Thu hồi mã truy cập", en="Revoke an access token"),
         description=_REVOCATION_DESCRIPTION,
         fields=(SYSTEM_FIELD, FormField("token_id", _ID_LABEL, max_length=16)),
         prepare=_prepare_revocation,
@@ -333,7 +331,6 @@ FORMS: Final = (
         command="system secret new",
         has_secrets=True,
         section=SECTION,
-        title=BilingualText(vi="Cấp khóa bí mật dùng chung", en="Issue a shared secret"),
         description=BilingualText(
             vi="Hệ thống kết nối qua VXP dùng khóa này để ký các yêu cầu gửi tới Trục.",
             en="A system that connects through VXP signs its requests with a shared secret.",
@@ -364,7 +361,6 @@ FORMS: Final = (
         path="/admin/secret/revoke",
         command="system secret revoke",
         section=SECTION,
-        title=BilingualText(vi="Thu hồi khóa bí mật dùng chung", en="Revoke a shared secret"),
         description=_REVOCATION_DESCRIPTION,
         fields=(SYSTEM_FIELD, FormField("secret_id", _ID_LABEL, max_length=16)),
         prepare=_prepare_revocation,
@@ -375,9 +371,6 @@ FORMS: Final = (
         path="/admin/client-certificate/bind",
         command="system certificate bind",
         section=SECTION,
-        title=BilingualText(
-            vi="Gán chứng thư số kết nối (TLS)", en="Bind a TLS client certificate"
-        ),
         description=BilingualText(
             vi="Hệ thống có thể xác thực bằng một chứng thư số đã đăng ký thay cho mã truy cập.",
             en="A system can authenticate with a registered certificate instead of an access "
@@ -399,9 +392,6 @@ FORMS: Final = (
         path="/admin/client-certificate/release",
         command="system certificate release",
         section=SECTION,
-        title=BilingualText(
-            vi="Gỡ chứng thư số kết nối (TLS)", en="Release a TLS client certificate"
-        ),
         description=BilingualText(
             vi="Cơ quan vẫn ký được văn bản bằng chứng thư số này.",
             en="Offices can still sign documents with the certificate.",

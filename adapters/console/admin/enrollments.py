@@ -324,7 +324,6 @@ FORMS: Final = (
         command="enrollment new",
         has_secrets=True,
         section=SECTION,
-        title=BilingualText(vi="Tạo gói đăng ký kết nối", en="Create an enrollment"),
         description=BilingualText(
             vi="Cơ quan dùng gói này để đăng ký phần mềm kết nối. Yêu cầu vẫn cần được phê duyệt.",
             en="An office enrolls its agent with this bundle. Its request must still be approved.",
@@ -387,7 +386,6 @@ FORMS: Final = (
         path="/admin/enrollment/approve",
         command="enrollment approve",
         section=SECTION,
-        title=BilingualText(vi="Phê duyệt đăng ký kết nối", en="Approve an enrollment"),
         description=BilingualText(
             vi="Hãy gọi điện cho cơ quan và nhập mã vân tay của khóa mà cơ quan đọc cho bạn.",
             en="Call the office and enter the key fingerprint that it reads out to you.",
@@ -413,9 +411,6 @@ FORMS: Final = (
         path="/admin/enrollment/reject",
         command="enrollment reject",
         section=SECTION,
-        title=BilingualText(
-            vi="Từ chối hoặc thu hồi đăng ký kết nối", en="Reject or revoke an enrollment"
-        ),
         description=BilingualText(
             vi="Cơ quan sẽ thấy lý do mà bạn nhập.", en="The office will see your reason."
         ),

@@ -171,7 +171,6 @@ FORMS: Final = (
         path="/admin/keys/confirm",
         command="keys confirm",
         section=SECTION,
-        title=BilingualText(vi="Xác nhận đã cất giữ khóa", en="Confirm the copies of the keys"),
         description=BilingualText(
             vi="Không thể tạo lại các tệp khóa được liệt kê khi kết thúc cài đặt, và trang quản "
             "trị không cho tải các tệp này. Hãy ghi lại nơi cất giữ hai bản sao ngoại tuyến.",
@@ -188,7 +187,6 @@ FORMS: Final = (
         path="/admin/alert/set",
         command="alert set",
         section=SECTION,
-        title=BilingualText(vi="Gửi cảnh báo qua thư điện tử", en="Send alerts by email"),
         description=BilingualText(
             vi="Trục gửi thư khi có sự cố cần xử lý. Phân cách các địa chỉ bằng dấu phẩy.",
             en="The axis sends a message when a problem needs you. Separate addresses by commas.",
@@ -223,7 +221,6 @@ FORMS: Final = (
         path="/admin/alert/test",
         command="alert test",
         section=SECTION,
-        title=BilingualText(vi="Gửi cảnh báo thử", en="Send a test alert"),
         description=BilingualText(
             vi="Kiểm tra cảnh báo có đến được người nhận hay không.",
             en="Find out whether alerts reach their recipients.",

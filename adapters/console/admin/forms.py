@@ -15,8 +15,10 @@ from adapters.web.uploads import UploadedFile
 from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.errors import Refusal
 from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.trust.actions import ACTIONS
 from axis.trust.effects import ChangeEffect
 
+_DECLARED_TITLE: Final = BilingualText(en="", vi="")
 REGISTRARS: Final = (ConsoleAccountKind.REGISTRAR,)
 OPERATORS: Final = (ConsoleAccountKind.OPERATOR,)
 
@@ -156,7 +158,7 @@ class AdminForm:
     path: str  #: such as ``/admin/system/add``
     command: str  #: the equivalent command, which determines the role and the need for approval
     section: BilingualText  #: heading under which the administration page lists the form
-    title: BilingualText
+    title: BilingualText = _DECLARED_TITLE  #: default: that of the command
     description: BilingualText
     fields: Sequence[FormField]
     prepare: Callable[[ConsoleRequest, FormInput], ActionPlan]
@@ -175,6 +177,8 @@ class AdminForm:
     is_relevant: Callable[[ConsoleRequest], bool] = lambda _: True
 
     def __post_init__(self) -> None:
+        if self.title is _DECLARED_TITLE and (title := ACTIONS[self.command].title):
+            object.__setattr__(self, "title", BilingualText(en=title.en, vi=title.vi))
         _put_vietnamese_first(self, "section", "title", "description", "links")
 
     @property

@@ -216,7 +216,6 @@ FORMS: Final = (
         path="/admin/peer/add",
         command="peer add",
         section=SECTION,
-        title=BilingualText(vi="Kết nối Trục quốc gia", en="Connect to the national axis"),
         description=BilingualText(
             vi="Nhập thông tin do đơn vị vận hành Trục quốc gia (VDXP) cấp. Biểu mẫu này cũng dùng "
             "để đổi địa chỉ hoặc khóa bí mật; lần nào cũng phải nhập khóa.",

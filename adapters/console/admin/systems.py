@@ -340,7 +340,6 @@ FORMS: Final = (
         path="/admin/system/add",
         command="system add",
         section=SECTION,
-        title=BilingualText(vi="Thêm hệ thống", en="Add a system"),
         description=BilingualText(
             vi="Đăng ký hệ thống quản lý văn bản (eOffice) và gán các cơ quan sử dụng hệ thống "
             "đó. Tài khoản cấp tỉnh phải gán ít nhất một cơ quan của tỉnh.",
@@ -377,7 +376,6 @@ FORMS: Final = (
         path="/admin/system/assign",
         command="system assign",
         section=SECTION,
-        title=BilingualText(vi="Gán cơ quan cho hệ thống", en="Assign offices to a system"),
         description=BilingualText(
             vi="Mỗi cơ quan chỉ dùng một hệ thống. Hệ thống mới thay thế hệ thống hiện tại.",
             en="An office uses one system at a time, so this system replaces its current one.",
@@ -390,7 +388,6 @@ FORMS: Final = (
         path="/admin/system/set",
         command="system set",
         section=SECTION,
-        title=BilingualText(vi="Sửa hoặc tạm ngừng hệ thống", en="Change or suspend a system"),
         description=BilingualText(
             vi="Mục để trống được giữ nguyên.", en="An empty field keeps its current value."
         ),
@@ -424,7 +421,6 @@ FORMS: Final = (
         path="/admin/system/dossiers/grant",
         command="system dossiers grant",
         section=SECTION,
-        title=BilingualText(vi="Cấp quyền đồng bộ hồ sơ", en="Let a system synchronize dossiers"),
         description=BilingualText(
             vi="Hệ thống một cửa được đồng bộ hồ sơ của các cơ quan này và mọi cơ quan cấp dưới.",
             en="A one-stop system may synchronize the dossiers of these offices and all below "
@@ -438,9 +434,6 @@ FORMS: Final = (
         path="/admin/system/dossiers/revoke",
         command="system dossiers revoke",
         section=SECTION,
-        title=BilingualText(
-            vi="Thu hồi quyền đồng bộ hồ sơ", en="End a grant to synchronize dossiers"
-        ),
         description=BilingualText(
             vi="Hệ thống vẫn đồng bộ được hồ sơ của các cơ quan được gán cho hệ thống đó.",
             en="The system can still synchronize the dossiers of the offices assigned to it.",

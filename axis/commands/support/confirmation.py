@@ -11,36 +11,11 @@ from typing import Any, Final
 import click
 
 from axis.commands.support.language import translate
+from axis.trust.actions import ACTIONS
 
-#: Maps each irreversible command to a warning, which is a template over its arguments. Commands
-#: that show their own preview first (purge, give-up …) have their own --yes.
+#: Maps each irreversible command to a warning, which is a template over its arguments.
 CONFIRMATION_WARNINGS: Final[Mapping[str, str]] = {
-    "cert revoke": "Certificate {digest} will be revoked immediately and permanently.",
-    "system token revoke": "Access token {token_id} will be revoked immediately, and its system "
-    "will no "
-    "longer be "
-    "able to authenticate with it.",
-    "system secret revoke": "Shared secret {secret_id} will be revoked immediately, and its "
-    "system will "
-    "no longer "
-    "be able to authenticate with it.",
-    "system webhook remove": "The webhook of {system_id} will be removed, and no more "
-    "notifications will be "
-    "sent to "
-    "it.",
-    "enrollment reject": "Enrollment request {enrollment_id} will be rejected, and its bundle and "
-    "access token "
-    "will become invalid.",
-    "admin remove": "Account {account} will lose all access: its roles, console account, sessions "
-    "and open requests.",
-    "console account remove": "Account {name} will no longer be able to sign in, and all its "
-    "sessions "
-    "will end "
-    "immediately.",
-    "console account reset": "The password and authenticator codes of account {name} will stop "
-    "working "
-    "immediately, "
-    "and all its sessions will end.",
+    command: action.warning for command, action in ACTIONS.items() if action.warning
 }
 
 

@@ -14,7 +14,6 @@ import msgspec
 import sqlalchemy as sa
 
 from axis.delivery.selection import Selection
-from axis.delivery.states import OperatorAction
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
 from axis.services.accounts.access_log import build_related_filter
@@ -25,14 +24,10 @@ from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import open_read_connection
 from axis.store.ledger import list_package_entries
 from axis.store.packages import find_packages, select_packages
+from axis.trust.actions import list_actions
 
 #: The commands whose account and reason appear in the ledger entries of what they change.
-_CHANGING_COMMANDS: Final = (
-    *map(str, OperatorAction),
-    "attachment block",
-    "recovery close",
-    "hold",
-)
+_CHANGING_COMMANDS: Final = list_actions(lambda action: action.marks_entries)
 _ID_OR_DIGEST: Final = re.compile(r"[0-9a-f]{64}|[0-9a-f]{8}-[0-9a-f-]{27}")
 
 

@@ -23,6 +23,7 @@ from axis.services.accounts.admin_actions import (
     AdminCommand,
     authorize_command,
     begin_admin_action,
+    is_way_back,
     list_roles,
     note_failure,
     record_if_approved,
@@ -37,17 +38,13 @@ from axis.store.engine import transaction
 from axis.store.peers import select_vxp_link_ids
 from axis.store.review import ACTIVE_GUARD
 from axis.store.signature_policies import select_weak_system_ids
+from axis.trust.actions import list_actions
 from axis.trust.effect_texts import describe_effect
 from axis.trust.effects import ChangeEffect, RightChange
-from axis.trust.roles import AdminRole, has_role, requires_approval, requires_second_approval
+from axis.trust.roles import AdminRole, has_role, requires_approval, select_rules
 
-#: The commands and command groups that submit all of their changes to the guard.
-REVIEWED_COMMANDS: Final = (
-    *("office", "group", "cert", "enrollment", "console account", "admin"),
-    *("system add", "system assign", "system set", "system dossiers"),
-    *("peer add", "peer move", "policy signing"),
-    *("system token", "system secret", "system certificate"),
-)
+#: The commands that submit all of their changes to the guard.
+REVIEWED_COMMANDS: Final = list_actions(lambda action: action.is_reviewed)
 
 
 class _InterruptedError(Exception):
@@ -184,7 +181,7 @@ class EffectGuard:
 
 def is_reviewed(command: str) -> bool:
     """Return whether a command's changes are submitted to the guard."""
-    return requires_second_approval(command, REVIEWED_COMMANDS)
+    return command in REVIEWED_COMMANDS
 
 
 @contextmanager
@@ -198,8 +195,10 @@ def guard_command(
     Raises:
         AxisError: ``admin.not-permitted`` or ``admin.approval-needed``; nothing was changed.
     """
+    if is_way_back(engine, command):  # nobody may be left who could approve it
+        rules = ()
     with note_failure(engine):
-        yield from _guard_command(engine, sealer, command, rules)
+        yield from _guard_command(engine, sealer, command, select_rules(command.command, rules))
 
 
 def _guard_command(

@@ -2,57 +2,83 @@
 
 from __future__ import annotations
 
+import ast
+import json
+import subprocess
+import sys
+
 import pytest
 
+from axis.trust.actions import ACTIONS
 from axis.trust.roles import (
-    CONSOLE_ACTIONS,
     REQUIRED_READ_ROLES,
     REQUIRED_ROLES,
     AdminRole,
     has_role,
     requires_second_approval,
 )
-from tests.support.project import commands
+from tests.support.paths import CHECKOUT
+from tests.support.project import commands, committed
 
-#: Commands that change nothing that others see, and show no documents: they read figures, offices
-#: and settings, write the caller's own files, or run a process. Exceptions: ``db upgrade`` runs
-#: before there is a table to record it in; exports, ``audit readings`` and approvals check the role
-#: themselves and record themselves.
-FREE = """
-init, setup,
-completion, demo, serve, console account list, relay, hub, gateway, reach, doctor, metrics, clock,
-notary, recovery scan, type list, type show, type test, type frame, type day,
-report hours, report deadlines, report daily, report weekly, report monthly, report weak-signatures,
-envelope new, envelope show, envelope lint, envelope mend, envelope sign, envelope verify,
-cert init-ca, cert issue, cert crl, cert list, cert show, cert expiring, cert check, cert fetch,
-policy check, policy list, attachment check, attachment blocked,
-office export, office list, office show, office history, office successors, office resolve,
-office diff, office rehearse, office search, office changes, office snapshot,
-group list, group show, system list, system show, peer list, peer status, peer run, alert list,
-system token list, system secret list, system certificate list,
-agent backup, agent restore, system dossiers list, courier, portal, enrollment list, ready,
-agent install, agent send,
-agent enroll, agent run, agent open, agent status, agent list, agent doctor, agent vxp,
-chaos soak, chaos cluster, chaos model, chaos search,
-db upgrade, db check, backup, backup files, backup verify, backup repair, backup key, restore,
-backup compare,
-ledger head, ledger key, ledger proof, ledger consistency,
-ledger verify, ledger verify-conflict, ledger export, ledger watch, ledger timestamp, notary init,
-witness init, witness serve, witness list, witness suspects,
-audit consistency, audit export, audit init, audit key, audit readings,
-audit signins, audit report, audit verify,
-evidence verify, receipt verify,
-admin list, admin approve, admin refuse
+
+def test_every_command_has_a_declaration() -> None:
+    declared = {words for words, action in ACTIONS.items() if action.has_command}
+    assert declared == {words for words, _ in commands()}, "declare it in axis/trust/actions"
+    assert all(action.title and action.sentence for action in ACTIONS.values() if action.role)
+
+
+def test_no_other_table_names_several_commands() -> None:
+    """The exceptions derive commands from effects, independently of what an action declares."""
+    allowed = {"axis/store/review.py", "axis/trust/effects.py", "axis/services/peers/links.py"}
+    names, found = {words for words in ACTIONS if " " in words}, set()
+    for path in committed("axis/*.py", "adapters/*.py"):
+        for node in ast.walk(ast.parse(path.read_bytes())):
+            if isinstance(node, ast.Dict | ast.Set | ast.Tuple | ast.List):
+                inner = [*ast.iter_child_nodes(node)]
+                inner += [e for n in inner if isinstance(n, ast.Starred) for e in ast.walk(n)]
+                if len(names & {n.value for n in inner if isinstance(n, ast.Constant)}) >= 3:
+                    found.add(path.relative_to(CHECKOUT).as_posix())
+    assert {name for name in found if "trust/actions" not in name} == allowed
+
+
+#: It prints the tables of the source tree in which it runs.
+TABLES = """
+import json
+from adapters.console.command_texts import get_command_title
+from adapters.console.admin.catalogue import ADMIN_FORMS
+from axis.commands.support.confirmation import CONFIRMATION_WARNINGS
+from axis.services.accounts import action_search, action_texts, departures, guard
+from axis.trust.roles import *
+rules = sorted({" ".join(c.split()[:n]) for c in REQUIRED_ROLES for n in (1, 2, 3)})
+print(json.dumps({
+    "roles": REQUIRED_ROLES,
+    "read roles": REQUIRED_READ_ROLES,
+    "console": CONSOLE_ACTIONS,
+    "warnings": CONFIRMATION_WARNINGS,
+    "sentences": action_texts.ACTION_TEXTS,
+    "titles": {c: [get_command_title(c, "en"), get_command_title(c, "vi")] for c in REQUIRED_ROLES},
+    "forms": {form.path: [form.title.en, form.title.vi] for form in ADMIN_FORMS},
+    "approval": {c: [r for r in ["", *rules] if requires_approval([c], [r] * bool(r))]
+                 for c in REQUIRED_ROLES},
+    "flags": {c: [guard.is_reviewed(c), c in departures._GRANTS,
+                  c in action_search._CHANGING_COMMANDS] for c in REQUIRED_ROLES},
+}))
 """
 
 
-def test_every_command_has_a_role_or_changes_nothing() -> None:
-    free = {words.strip() for words in FREE.split(",")}
-    known = {words for words, _ in commands() if not words.startswith("bench ")}
-    listed = (REQUIRED_ROLES.keys() - CONSOLE_ACTIONS.keys()) | set(REQUIRED_READ_ROLES)
-    assert listed <= known
-    assert not free & listed
-    assert known - free - listed == set(), "give each a role in DUTIES or READS, or say it is free"
+def test_the_derived_tables_have_every_row_of_version_1_2(tmp_path) -> None:
+    words = ["git", "archive", "ff58e70", "axis", "adapters", "migrations", "xsd"]
+    archive = subprocess.run(words, cwd=CHECKOUT, capture_output=True, check=False)
+    if archive.returncode:
+        pytest.skip("the checkout lacks the project's history")
+    subprocess.run(["tar", "-x"], cwd=tmp_path, input=archive.stdout, check=True)
+    old, new = (
+        json.loads(subprocess.check_output([sys.executable, "-c", TABLES], cwd=folder))
+        for folder in (tmp_path, CHECKOUT)
+    )
+    added = {key for key in new["sentences"] if key.endswith(("+recipients", "+requested"))}
+    new["sentences"] = {key: text for key, text in new["sentences"].items() if key not in added}
+    assert new == old
 
 
 def test_a_command_that_changes_something_or_shows_documents_takes_a_reason() -> None:

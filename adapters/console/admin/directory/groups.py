@@ -167,7 +167,6 @@ FORMS: Final = (
         path="/admin/group/set",
         command="group set",
         section=SECTION,
-        title=BilingualText(vi="Tạo hoặc sửa nhóm", en="Create or change a group"),
         description=BilingualText(
             vi="Nhóm giúp gửi một văn bản tới nhiều cơ quan. Hãy nhập điều kiện, danh sách thành "
             "viên hoặc cả hai. Nội dung nhập ở đây thay thế toàn bộ nhóm có cùng mã.",

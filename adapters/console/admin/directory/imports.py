@@ -214,7 +214,6 @@ FORMS: Final = (
         path="/admin/office/import",
         command="office import",
         section=SECTION,
-        title=BilingualText(vi="Nhập danh sách cơ quan", en="Import a list of offices"),
         description=BilingualText(
             vi="Mỗi dòng cần có mã, tên và cấp của một cơ quan. Việc nhập chỉ thêm cơ quan mới, "
             "không sửa cơ quan đã có. Nếu có dòng bị lỗi, danh mục không thay đổi.",
@@ -234,7 +233,6 @@ FORMS: Final = (
         path="/admin/office/apply",
         command="office apply",
         section=REORGANISATION_SECTION,
-        title=BilingualText(vi="Nhập phương án sắp xếp", en="Import a reorganisation plan"),
         description=BilingualText(
             vi="Mỗi dòng là một nội dung sáp nhập, chia tách, đổi tên, đổi mã, chuyển cấp trên "
             "hoặc giải thể, được ghi nhận theo thứ tự. Nếu có dòng bị lỗi, danh mục không "

@@ -200,7 +200,6 @@ FORMS: Final = (
         path="/admin/office/contact",
         command="office contact",
         section=SECTION,
-        title=BilingualText(vi="Cập nhật thông tin liên hệ", en="Set contact details"),
         description=BilingualText(
             vi="Đơn vị vận hành Trục dùng thông tin này để liên lạc. Ô để trống sẽ xóa giá trị cũ.",
             en="The operator uses these details to reach the office. An empty field clears its "
@@ -215,7 +214,6 @@ FORMS: Final = (
         path="/admin/office/suspend",
         command="office suspend",
         section=SECTION,
-        title=BilingualText(vi="Tạm ngừng cơ quan", en="Suspend an office"),
         description=BilingualText(
             vi="Văn bản gửi tới cơ quan sẽ được tạm giữ cho đến khi cơ quan hoạt động trở lại.",
             en="Documents for the office are held until it is resumed.",
@@ -228,7 +226,6 @@ FORMS: Final = (
         path="/admin/office/resume",
         command="office resume",
         section=SECTION,
-        title=BilingualText(vi="Cho cơ quan hoạt động trở lại", en="Resume an office"),
         description=BilingualText(
             vi="Áp dụng cho cơ quan đang tạm ngừng hoặc chưa hoạt động. Văn bản đang tạm giữ sẽ "
             "được chuyển tiếp tự động.",

@@ -185,7 +185,6 @@ def _prefill_date(request: ConsoleRequest) -> Mapping[str, str]:
 def _build_form(
     kind: SuccessionKind,
     *,
-    title: BilingualText,
     description: BilingualText,
     fields: Sequence[FormField],
     read_details: _DetailReader = lambda _request, _given: {},
@@ -194,7 +193,6 @@ def _build_form(
         path=f"/admin/office/{kind}",
         command=f"office {kind}",
         section=REORGANISATION_SECTION,
-        title=title,
         description=description,
         fields=(*fields, *_DECISION_FIELDS),
         prepare=partial(_prepare, kind, read_details),
@@ -206,7 +204,6 @@ def _build_form(
 FORMS: Final = (
     _build_form(
         SuccessionKind.MERGE,
-        title=BilingualText(vi="Sáp nhập cơ quan", en="Merge offices"),
         description=BilingualText(
             vi="Các cơ quan bị sáp nhập chấm dứt hoạt động. Văn bản và các cơ quan trực thuộc của "
             "chúng được chuyển cho cơ quan kế thừa.",
@@ -232,7 +229,6 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.SPLIT,
-        title=BilingualText(vi="Chia tách cơ quan", en="Divide an office"),
         description=BilingualText(
             vi="Cơ quan chấm dứt hoạt động, trừ khi chính nó là một cơ quan kế thừa. Cần ít nhất "
             "một quy tắc để xác định nơi nhận của văn bản gửi tới cơ quan đã chấm dứt.",
@@ -255,7 +251,6 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.RENAME,
-        title=BilingualText(vi="Đổi tên cơ quan", en="Rename an office"),
         description=BilingualText(
             vi="Mã định danh không thay đổi. Vẫn có thể tìm cơ quan theo tên cũ.",
             en="The code stays the same, and a search still finds the office by its former name.",
@@ -265,7 +260,6 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.RECODE,
-        title=BilingualText(vi="Đổi mã định danh", en="Change an office's code"),
         description=BilingualText(
             vi="Văn bản gửi tới mã cũ vẫn được chuyển phát cho cơ quan.",
             en="Documents addressed to the former code are still delivered to the office.",
@@ -275,7 +269,6 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.MOVE,
-        title=BilingualText(vi="Thay đổi cơ quan cấp trên", en="Move offices"),
         description=BilingualText(
             vi="Chuyển cơ quan sang trực thuộc một cơ quan khác, hoặc thay đổi cấp của cơ quan.",
             en="Give offices another parent office, another level, or both.",
@@ -297,7 +290,6 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.CLOSE,
-        title=BilingualText(vi="Giải thể cơ quan", en="Close offices"),
         description=BilingualText(
             vi="Văn bản gửi tới cơ quan đã giải thể sẽ bị tạm giữ. Nếu có cơ quan kế thừa, hãy "
             "dùng chức năng sáp nhập.",

@@ -115,7 +115,6 @@ FORMS: Final = (
         path="/admin/office/revoke",
         command="office revoke",
         section=REORGANISATION_SECTION,
-        title=BilingualText(vi="Hủy một thay đổi của danh mục", en="Revoke a directory change"),
         description=BilingualText(
             vi="Dùng khi một thay đổi được ghi nhầm. Việc hủy được ghi nhận như một thay đổi mới. "
             "Văn bản đã chuyển phát không bị ảnh hưởng.",

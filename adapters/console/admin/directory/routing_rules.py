@@ -105,9 +105,6 @@ FORMS: Final = (
         path="/admin/office/rule",
         command="office rule",
         section=REORGANISATION_SECTION,
-        title=BilingualText(
-            vi="Đặt quy tắc cho cơ quan đã chia tách", en="Set the rules for a divided office"
-        ),
         description=BilingualText(
             vi="Quy tắc mới thay thế quy tắc cũ cho cùng trường hợp. Văn bản đang tạm giữ được "
             "chuyển tiếp tự động khi khớp với một quy tắc.",
