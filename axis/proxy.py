@@ -21,6 +21,7 @@ ISOLATION: Final = threading.Event()
 ISOLATION_REASON: Final = "a restore drill contacts no other server"
 _DEFAULT_PORTS: Final = {"http": 80, "https": 443}
 _HOST_PATTERN: Final = re.compile(r"[a-z0-9_.:-]+")
+_DOMAIN_PATTERN: Final = re.compile(r"(?ai)\*?\.?([\w-]+\.)*[\w-]*[a-z][\w-]*\.?")
 _ENTRY_WITH_PORT_PATTERN: Final = re.compile(r"(\[.*\]|[^:]*):([0-9]{1,5})")
 
 
@@ -91,6 +92,24 @@ def is_listed(url: str, entries: Iterable[str]) -> bool:
     except ValueError:
         return False
     return any(_is_exception(entry, host, port) for entry in entries)
+
+
+def normalize_exception(entry: str) -> str:
+    """Return an entry as ``NO_PROXY`` has it, if it is a URL or a network as Windows writes it."""
+    if match := re.fullmatch(r"(?i)https?://([^/@]+)/?", entry):
+        return match[1]
+    if match := re.fullmatch(r"((?:[0-9]+\.){1,3})\*(?:\.\*)*", entry):
+        known = match[1].count(".")
+        return f"{match[1]}{'.'.join('0' * (4 - known))}/{8 * known}"
+    return entry
+
+
+def is_valid_exception(entry: str) -> bool:
+    """Return whether an entry of ``NO_PROXY`` can cover any server."""
+    host = match[1] if (match := _ENTRY_WITH_PORT_PATTERN.fullmatch(entry)) else entry
+    with suppress(ValueError):
+        return bool(ipaddress.ip_network(host.strip("[]"), strict=False))
+    return entry == "*" or bool(_DOMAIN_PATTERN.fullmatch(host))
 
 
 def _split_url(url: str) -> tuple[str, str, int]:

@@ -2,21 +2,40 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Callable
 from datetime import date
-from typing import Annotated, Literal
+from typing import Annotated, Final, Literal
 
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
+from msgspec.structs import force_setattr
 
 from axis.errors import AxisError
-from axis.proxy import DIRECT, is_listed, parse_proxy_setting
+from axis.proxy import DIRECT, is_listed, normalize_exception, parse_proxy_setting
+
+#: For values that can contain spaces.
+PUNCTUATION: Final = r"[,;\n]"
+#: A URL can contain a comma or a semicolon.
+URL_SEPARATOR: Final = r"(?i)[\s,;]+(?=https?://)|[\s,;]+$"
 
 
 class SettingsSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """The base class for settings sections.
 
-    Unknown keys are rejected.
+    Unknown keys are rejected. :mod:`axis.operations.list_settings` validates the entries of lists.
     """
+
+    def split_entries(
+        self, *names: str, separator: str = r"[\s,;]+", tidy: Callable[[str], str] = str.strip
+    ) -> None:
+        """Split the entries of some lists that consist of several values."""
+        for name in names:
+            entries = []
+            for entry in getattr(self, name):
+                parts = [tidy(part) for part in re.split(separator, entry) if part.strip()]
+                entries += parts or [entry]  # an allow-list must not become empty
+            force_setattr(self, name, tuple(entries))
 
 
 class BodiesSettings(SettingsSection, frozen=True):
@@ -43,6 +62,9 @@ class AttachmentSettings(SettingsSection, frozen=True):
     reject: tuple[Literal["invalid", "unsigned", "indeterminate"], ...] = ()  #: refused statuses
     reject_systems: tuple[str, ...] = ()  #: sending systems that ``reject`` applies to; empty: all
     every_s: float = 1.0  #: how often the scheduler looks for PDF files to check
+
+    def __post_init__(self) -> None:
+        self.split_entries("reject_systems")
 
     def quarantines_executables(self, *, is_upgraded: bool) -> bool:
         """Return whether executable attachments are quarantined.
@@ -94,6 +116,7 @@ class ProxySettings(SettingsSection, frozen=True):
 
     def __post_init__(self) -> None:
         parse_proxy_setting(self.url, source="[proxy] url")
+        self.split_entries("direct", tidy=normalize_exception)
 
     def select(self, url: str) -> str:
         """Return the proxy setting that applies to requests to a URL."""
@@ -197,6 +220,12 @@ class ApprovalSettings(SettingsSection, frozen=True):
     """Settings for the commands that require approval by a second administrator."""
 
     two_persons: tuple[str, ...] = ()  #: commands or command groups that need a second approver
+
+    def __post_init__(self) -> None:
+        def tidy(entry: str) -> str:
+            return " ".join(entry.lower().split()).removeprefix("axis ")
+
+        self.split_entries("two_persons", separator=PUNCTUATION, tidy=tidy)
 
 
 class PolicySettings(SettingsSection, frozen=True):

@@ -27,6 +27,8 @@ from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
 from axis.privileges import act_as_owner
 from axis.proxy import parse_proxy_setting
 from axis.sections import (
+    PUNCTUATION,
+    URL_SEPARATOR,
     AccessSettings,
     AlertSettings,
     ApprovalSettings,
@@ -87,6 +89,9 @@ class TrustSettings(SettingsSection, frozen=True):
     require_signxml: bool = False  #: accept a package only after signxml has checked it, if it can
     signxml_every_s: float = 30.0  #: interval of signxml's background check of accepted packages
 
+    def __post_init__(self) -> None:
+        self.split_entries("crl_urls", "ocsp_urls", separator=URL_SEPARATOR)
+
 
 class DirectorySettings(SettingsSection, frozen=True):
     """Settings for the office directory's grace period and snapshot validity."""
@@ -116,6 +121,9 @@ class NotarySettings(SettingsSection, frozen=True):
     tsa_crl_urls: tuple[str, ...] = ()  #: the CRLs of the authority's chain, for evidence records
     tsa_every_s: float = 60.0  #: how often a checkpoint is timestamped
 
+    def __post_init__(self) -> None:
+        self.split_entries("tsa_crl_urls", separator=URL_SEPARATOR)
+
 
 class EvidenceSettings(SettingsSection, frozen=True):
     """Settings for the key and certificate that seal evidence packages."""
@@ -132,6 +140,9 @@ class AuditSettings(SettingsSection, frozen=True):
     role: str = ""  #: PostgreSQL role that this user must have, such as ``axis_auditor``
     key: str = ""  #: path of the key (PEM, Ed25519) that signs manifests; empty: the notary's key
     salt_key: str = ""  #: path of the key for the record of an export; empty: the notary's
+
+    def __post_init__(self) -> None:
+        self.split_entries("people", separator=PUNCTUATION)
 
 
 class IntakeSettings(SettingsSection, frozen=True):
@@ -173,6 +184,9 @@ class GatewaySettings(SettingsSection, frozen=True):
     limits_store: str = "memory://"  #: rate limit counters; ``redis://…`` needs the redis extra
     publish_ledger: bool = False  #: let anyone read the public logs at ``/ledger/NUMBER``
 
+    def __post_init__(self) -> None:
+        self.split_entries("proxies")
+
     @property
     def prefix(self) -> str:
         """The path prefix under which a reverse proxy exposes the API, such as ``/truc``.
@@ -205,6 +219,7 @@ class ConsoleSettings(SettingsSection, frozen=True):
     installer_folder: str = "/usr/share/axis/windows"  #: its newest .exe is offered to offices
 
     def __post_init__(self) -> None:
+        self.split_entries("networks", "openid_scopes")
         for network in self.networks:
             try:
                 ip_network(network)
@@ -266,6 +281,8 @@ class PortalSettings(SettingsSection, frozen=True):
 
     def __post_init__(self) -> None:
         parse_proxy_setting(self.forward_proxy, source="[portal] forward_proxy")
+        self.split_entries("destinations", "early_clients")
+        self.split_entries("routes", separator=PUNCTUATION)
         for entry in self.services:
             if not re.fullmatch(r"[\w-]+(/[\w-]+)* +\w+( +\S+)+", entry, re.ASCII):
                 raise ValueError(f'the service {entry!r} is not of the form "mapi/g LayThuTuc *"')
@@ -284,6 +301,9 @@ class WebhookSenderSettings(SettingsSection, frozen=True):
     breaker_after: int = 5  #: consecutive failures after which only one delivery is tried at a time
     allow: tuple[str, ...] = ()  #: networks that webhooks may target in addition to public ones
     ca: str = ""  #: PEM file of additional CAs trusted for the endpoints' certificates
+
+    def __post_init__(self) -> None:
+        self.split_entries("allow")
 
 
 class RetentionSettings(SettingsSection, frozen=True):

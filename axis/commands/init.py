@@ -33,7 +33,6 @@ def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
       axis init --wait 120
       axis init --check
     """
-    from axis.operations.alerts.targets import iter_setting_problems
     from axis.operations.embedded.lease import is_keeper_running
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.initialization import initialize_installation
@@ -44,11 +43,7 @@ def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
     settings = session.settings
     if check:
         validate_settings(settings, session.adapters, "serve")
-        problems = [error for _, error in iter_setting_problems(settings.alerts)]
-        for problem in problems:  # the axis still starts, and reports them to the other recipients
-            print_refusal(problem.refusal, session.lang)
-        if not problems:
-            print_message("the settings are valid")
+        _check_entries(session)
         return
     if not is_keeper_running(settings.path("rabbitmq")):
         settings = session.load_configured_settings()  # The saved broker address is outdated.
@@ -60,3 +55,20 @@ def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
     if keys:
         print_message("back up the new keys now, because they cannot be recreated")
     print_message("the tables, keys and queues are ready")
+
+
+def _check_entries(session: CommandSession) -> None:
+    """Print the invalid entries, and exit with 1 if there are any. The axis starts with them."""
+    from axis.operations.list_settings import list_entry_problems
+
+    problems, is_complete = list_entry_problems(session.settings)
+    if not is_complete:
+        print_message(
+            "the database did not answer, so the names of systems, offices, message types and "
+            "accounts were not checked"
+        )
+    for problem in problems:
+        print_refusal(problem.refusal, session.lang)
+    if problems:
+        click.get_current_context().exit(1)
+    print_message("the settings are valid")

@@ -428,6 +428,12 @@ def select_system_names(connection: sa.Connection) -> dict[str, str]:
     return {row.system_id: row.name for row in connection.execute(query.order_by("system_id"))}
 
 
+def select_office_codes(connection: sa.Connection) -> set[str]:
+    """Return the past and present codes of all offices."""
+    c = OFFICE_CODE.c
+    return set(connection.scalars(sa.select(c.code).where(c.until_version.is_(None))))
+
+
 def find_office_codes(
     connection: sa.Connection, office_ids: Collection[str]
 ) -> Mapping[str, Sequence[str]]:

@@ -411,6 +411,15 @@ ALL_CHECKS: Final = (
         is_watched=False,  # it lists alarms that the scheduler has already raised
     ),
     HealthCheck(
+        name="settings",
+        look=services.check_list_settings,
+        en="each entry of a list setting names something that exists",
+        vi="mọi mục trong các tham số dạng danh sách đều hợp lệ",
+        why_en="an entry that names nothing never takes effect",
+        why_vi="mục không hợp lệ sẽ không bao giờ có hiệu lực",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
         name="alerts",
         look=services.check_alert_recipients,
         en="the recipients of alerts are valid and have received their latest message",

@@ -10,6 +10,7 @@ from axis.operations.alerts.probes import PROBE_CODES
 from axis.operations.alerts.recipients import list_latest_notifications, load_mail_settings
 from axis.operations.alerts.targets import iter_setting_problems
 from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.operations.list_settings import iter_entry_problems
 from axis.store.alarms import AlertMessage, select_alarms
 from axis.store.checkpoints import find_last_timestamp
 from axis.store.engine import transaction
@@ -41,6 +42,12 @@ def check_alert_recipients(context: CheckContext, findings: CheckFindings) -> No
         names = ", ".join(m.target for m in messages if "://" not in m.target) or "webhook"
         reason = messages[0].answer
         findings.add(AxisError("doctor.alert-undelivered", host=host, names=names, reason=reason))
+
+
+def check_list_settings(context: CheckContext, findings: CheckFindings) -> None:
+    """Check that each entry of a list setting names something."""
+    for problem in iter_entry_problems(context.settings, context.engine):
+        findings.add(problem)
 
 
 def check_timestamps(context: CheckContext, findings: CheckFindings) -> None:
