@@ -57,6 +57,7 @@ def _hide_personal_accounts() -> None:
             return caller
         account = find_by_name(name)
         is_person = account.pw_uid >= 500 and name not in ("nobody", "postgres")
+        is_person &= not name.startswith("axis-test-")  # a test has created it
         if is_person or name in ("axis", "truc") or account.pw_uid == caller.pw_uid:
             raise KeyError(name)
         return account

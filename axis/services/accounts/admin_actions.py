@@ -26,8 +26,11 @@ from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, LedgerEntry, StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
+from axis.services.accounts.action_objects import add_objects
 from axis.services.accounts.approvers import (
+    can_act_on_server,
     get_removed_name,
+    has_server_administrator,
     is_needed_nominee,
     is_related_approver,
     is_removal_without_approver,
@@ -155,10 +158,34 @@ def authorize_command(engine: sa.Engine, order: AdminCommand) -> None:
 
 def require_role(connection: sa.Connection, order: AdminCommand) -> None:
     """Check an account's role for a command, using the caller's transaction."""
-    if not has_role(list_account_roles(connection), order.account, order.role):
+    if has_role(list_account_roles(connection), order.account, order.role):
+        return
+    is_root_alone = order.account == "root" and not has_server_administrator(connection)
+    if not (is_root_alone and _appoints_server_administrator(order)):
         raise AxisError(
-            "admin.not-permitted", account=order.who, command=order.command, role=order.role.value
+            "admin.not-permitted",
+            problem="admin.none-on-server" if is_root_alone else None,
+            account=order.who,
+            command=order.command,
+            role=order.role.value,
         )
+
+
+def is_way_back(engine: sa.Engine, order: AdminCommand) -> bool:
+    """Return whether root appoints an administrator for a server that has lost its last one."""
+    if order.account != "root" or not _appoints_server_administrator(order):
+        return False
+    with transaction(engine) as connection:
+        return bool(list_account_roles(connection)) and not has_server_administrator(connection)
+
+
+def _appoints_server_administrator(order: AdminCommand) -> bool:
+    given = order.arguments
+    return (
+        order.command == "admin add"
+        and bool(given.get("all_roles") or AdminRole.ADMINISTRATOR in given.get("roles", ()))
+        and can_act_on_server(str(given.get("account")))
+    )
 
 
 def begin_admin_action(

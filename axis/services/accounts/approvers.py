@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
@@ -9,6 +10,8 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.errors import AxisError
+from axis.privileges import has_login_shell
+from axis.services.accounts import os_groups
 from axis.services.accounts.os_account import has_os_account
 from axis.store.administrators import (
     ApprovalRequest,
@@ -17,7 +20,7 @@ from axis.store.administrators import (
     select_grantees,
 )
 from axis.store.console import find_account, select_accounts
-from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role, list_console_roles
+from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role
 
 
 def list_issuers(connection: sa.Connection, account: str) -> list[str]:
@@ -87,16 +90,42 @@ def is_removal_without_approver(connection: sa.Connection, request: ApprovalRequ
     )
 
 
-def require_other_administrator(connection: sa.Connection, name: str) -> None:
-    """Raise ``admin.last`` if roles are in use, and only the given person can grant them."""
+def list_server_administrators(connection: sa.Connection) -> set[str]:
+    """Return the administrators who can run commands on the server."""
     roles = list_account_roles(connection)
+    names = {key for key in roles if AdminRole.ADMINISTRATOR in roles[key]}
+    names = {key for key in names if not key.startswith(CONSOLE_PREFIX)}
+    known = set(filter(has_os_account, names))
     # A container knows none of the accounts of its host.
-    keys = list_national_administrators(connection) or [
-        key
-        for key in roles
-        if AdminRole.ADMINISTRATOR in roles[key] and not _is_provincial(connection, key)
-    ]
-    if list_console_roles(roles, name) and {*keys} <= {name, f"{CONSOLE_PREFIX}{name}"}:
+    if not _is_packaged() and all(map(os_groups.is_machine_account, known)):
+        return known | {name for name in names if not find_account(connection, name)}
+    return set(filter(can_act_on_server, known))
+
+
+def has_server_administrator(connection: sa.Connection) -> bool:
+    """Return whether this machine is known to have an administrator who can run commands."""
+    return any(map(has_os_account, list_server_administrators(connection)))
+
+
+def can_act_on_server(name: str) -> bool:
+    """Return whether a person can run ``axis`` with the operating system account of a name."""
+    if not _is_packaged():
+        return has_os_account(name)
+    groups = {os_groups.ADMIN_GROUP, "root", *os_groups.SUDO_GROUPS}
+    entry = os_groups.find_os_account(name)
+    return bool(entry and has_login_shell(entry) and groups & os_groups.list_os_groups(name).keys())
+
+
+def _is_packaged() -> bool:
+    """Return whether commands run as the service, on behalf of the administrators' group."""
+    service = os_groups.find_os_account(os_groups.SERVICE_ACCOUNT)
+    return bool(service and service.pw_uid == os.getuid() and os_groups.has_admin_group())
+
+
+def require_other_administrator(connection: sa.Connection, name: str) -> None:
+    """Raise ``admin.last`` if a person is the last administrator, or the last one on the server."""
+    keys = list_server_administrators(connection) or set(list_national_administrators(connection))
+    if keys and keys <= {name, f"{CONSOLE_PREFIX}{name}"}:
         raise AxisError("admin.last", account=name)
 
 
@@ -128,11 +157,15 @@ def appoint_root_if_needed(connection: sa.Connection, *, by: str, now: datetime)
 
 @contextmanager
 def require_remaining_administrator(connection: sa.Connection, name: str) -> Iterator[None]:
-    """Raise ``admin.last`` if a block changes an account so that nobody can grant roles."""
+    """Raise ``admin.last`` if a block changes an account so that no administrator remains.
+
+    One must remain on the server, because a console account can lose its second factor.
+    """
     from axis.store.directory_changes import lock_directory  # slow to import for a role check
 
     lock_directory(connection)  # two administrators must not remove each other at the same time
-    had_any = bool(list_national_administrators(connection))
+    lists = (list_server_administrators, list_national_administrators)
+    remaining = next((each for each in lists if each(connection)), None)
     yield
-    if had_any and not list_national_administrators(connection):
+    if remaining and not remaining(connection):
         raise AxisError("admin.last", account=name)

@@ -148,6 +148,20 @@ def test_two_persons_do_it_once_and_neither_alone(with_two_persons: CommandLine)
     assert with_two_persons.acts()[0].approved_by is None
 
 
+@pytest.mark.parametrize("rules", ['"system token, purge"', '["sytem token"]'])
+def test_a_rule_is_never_silently_off(with_roles: CommandLine, rules: str) -> None:
+    with_roles.done("hoa", "system", "add", "h49")
+    token = with_roles.done("hoa", "system", "token", "new", "h49")[0]["id"]
+    (with_roles.home / "axis.toml").write_text(f"[people]\ntwo_persons = {rules}\n")
+    assert (
+        with_roles.refusal("hoa", "system", "token", "new", "h49").code == "admin.approval-needed"
+    )
+    with_roles.done("hoa", "admin", "remove", "nam", "--yes")  # whatever effects it has
+    if "sytem" in rules:
+        assert with_roles("hoa", "system", "token", "revoke", token, "--yes").exit_code == 0
+        assert with_roles.acts()[0].arguments["system_id"] == "h49"
+
+
 def test_a_refused_or_unknown_request_cannot_be_approved(with_two_persons: CommandLine) -> None:
     request = str(with_two_persons.refusal("nam", "system", "add", "h49").facts["request"])
     with_two_persons.done("hoa", "admin", "refuse", request, "--why", "sai mã")
