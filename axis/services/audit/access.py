@@ -4,8 +4,8 @@ Before any row is read, up to three conditions are checked, depending on the con
 operating system account must be listed in ``[audit] people``. The database user must have the role
 ``[audit] role`` and must not be a superuser, who could bypass all restrictions. The role has read
 access, may call a database function that only records exports, and may write to the access log. If
-neither setting is configured, the account needs an ``axis admin`` role, as for every command that
-shows documents.
+neither setting is configured, the account must be a console account of the kind ``auditor``, or
+have an ``axis admin`` role.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from axis.services.accounts.admin_actions import AdminCommand, require_role
 from axis.services.accounts.os_account import get_os_account
 from axis.services.installation.key_files import read_key_file
 from axis.settings import AuditSettings, Settings
+from axis.store.console import find_account
 from axis.store.engine import RoleMembership, select_role_membership
 from axis.store.exports import insert_export_entry
 from axis.trust.roles import AdminRole
@@ -56,7 +57,9 @@ def authorize_auditor(
     if settings.people and who not in settings.people:
         raise AxisError("audit.not-an-auditor", who=who, due="[audit] people")
     if not settings.role:
-        if not settings.people:
+        account = find_account(connection, who) if is_console else None
+        is_auditor = account is not None and account.kind == "auditor" and not account.removed_at
+        if not (settings.people or is_auditor):
             invocation = AdminCommand(
                 who=who, role=AdminRole.READER, command="audit", arguments={}, is_console=is_console
             )
