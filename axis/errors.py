@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import errno
 import re
+import shlex
 import tomllib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -120,7 +121,18 @@ class Refusal:
         return self.text(lang).removeprefix(self.summary(lang)).lstrip(":; ")
 
     def _fill(self, template: str, lang: Lang) -> str:
-        return inflect_counts(template, self.facts).format_map(_DisplayFacts(self, lang))
+        facts = _DisplayFacts(self, lang)
+
+        def fill_command(match: re.Match[str]) -> str:
+            name = match[0].strip("{}")
+            value = str(self.facts.get(f"{name}:id") or facts[name])
+            return value if name in _COMMAND_FACTS or name not in facts else shlex.quote(value)
+
+        # Every second piece is a command, which somebody may paste into a shell.
+        return "`".join(
+            _PLACEHOLDER.sub(fill_command, piece) if place % 2 else piece.format_map(facts)
+            for place, piece in enumerate(inflect_counts(template, self.facts).split("`"))
+        )
 
     def _find_entry(self) -> ErrorEntry | None:
         """Return the catalogue entry for this error.
@@ -134,6 +146,8 @@ class Refusal:
 #: A placeholder in a message template, and the punctuation that introduces the details.
 _PLACEHOLDER: Final = re.compile(r"\{\w+\}")
 _DETAILS_SEPARATOR: Final = re.compile(r": | \(|; ")
+#: The facts that are several words of a command, and never contain a user's text.
+_COMMAND_FACTS: Final = frozenset({"command", "end", "names", "process"})
 
 
 class AxisError(Exception):

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import copy
 import pickle
+import re
+import shlex
 import tomllib
 from pathlib import Path
 
@@ -140,3 +142,17 @@ def test_a_network_error_has_the_same_translated_reason_in_both_http_clients() -
             assert translate_detail("client.unreachable", "reason", reason) != reason
     finally:
         site.close()
+
+
+def test_every_advised_command_keeps_a_value_as_one_word():
+    value, own = "310/TB; echo $(id) 'x'", {"command", "end", "names", "process"}
+    for code, entry in load_error_catalogue().items():
+        for lang in ("en", "vi"):
+            names = set(re.findall(r"\{(\w+)\}", entry.hint(lang))) - own
+            refusal = Refusal(
+                code=code, fault=FaultCategory.INPUT, facts=dict.fromkeys(names, value)
+            )
+            pairs = zip(entry.hint(lang).split("`"), refusal.hint(lang).split("`"), strict=True)
+            for template, command in list(pairs)[1::2]:
+                if any(f"{{{name}}}" in template for name in names):
+                    assert len(shlex.split(command)) == len(shlex.split(template)), code

@@ -271,7 +271,10 @@ def _list_alarms(
     numbers = {str(package.id): package.sign for package in packages}
     alarms = []
     for record, state in known:
-        facts = {name: numbers.get(str(value), value) for name, value in record.facts.items()}
+        facts = dict(record.facts)
+        for name, value in record.facts.items():
+            if number := numbers.get(str(value)):  # an advised command keeps the ID
+                facts |= {name: number, f"{name}:id": value}
         if cause := DELIVERY_CAUSES.get(str(facts.get("cause"))):
             facts["cause"] = f"“{cause.get_text(lang)}”"
         facts = facts or {"subject": numbers.get(record.subject, record.subject)}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import shlex
 from pathlib import Path
 from uuid import UUID
 
@@ -211,7 +212,7 @@ def consistency(
         click.echo(contradiction.decode())
         print_message(
             "anyone can check it with `axis ledger verify-conflict {file} --key KEY`",
-            file=convict or "FILE",
+            file=shlex.quote(str(convict or "FILE")),
         )
         context.exit(1)
     row = {
