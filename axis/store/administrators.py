@@ -190,6 +190,14 @@ def insert_approval_request(connection: sa.Connection, request: ApprovalRequest)
     connection.execute(sa.insert(ADMIN_REQUEST).values(_to_column_values(request)))
 
 
+def find_approval_request(connection: sa.Connection, request_id: UUID) -> ApprovalRequest | None:
+    """Return a request, also if it has ended."""
+    row = connection.execute(
+        sa.select(ADMIN_REQUEST).where(ADMIN_REQUEST.c.id == request_id)
+    ).first()
+    return _row_to_request(row) if row else None
+
+
 def list_pending_approvals(
     connection: sa.Connection, *, since: datetime, lock: bool = False
 ) -> Sequence[ApprovalRequest]:

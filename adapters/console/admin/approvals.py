@@ -16,6 +16,7 @@ from adapters.console.request import ConsoleRequest
 from adapters.console.selection import get_resolver, resolve_fields
 from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
+from axis.services.accounts.action_objects import add_missing_objects
 from axis.services.accounts.action_search import find_admin_actions
 from axis.services.accounts.admin_actions import (
     authorize_approver,
@@ -106,7 +107,7 @@ def show_actions(forms: Sequence[AdminForm], request: ConsoleRequest) -> Console
     )
     shown = sort_rows(
         request,
-        actions[:_ACTIONS_SHOWN],
+        add_missing_objects(request.installation.engine, actions[:_ACTIONS_SHOWN]),
         lambda a: (a.at, a.who, get_command_title(a.command, request.lang, a.arguments)),
     )
     request.log_access()

@@ -52,7 +52,7 @@ def add(
 
     Until the first account is added, every account with access to the database has full
     permissions. The first account must be an administrator. After that, only accounts that have
-    been added can make changes.
+    been added can make changes. If no administrator can use the server any more, root may add one.
 
     \b
     Examples:
@@ -225,6 +225,7 @@ def acts(
     """
     from axis.bilingual import BilingualText
     from axis.commands.support.documents import replace_file_by_digest
+    from axis.services.accounts.action_objects import add_missing_objects
     from axis.services.accounts.action_search import find_admin_actions
     from axis.services.accounts.action_texts import describe_admin_action
     from axis.services.accounts.admin_actions import list_recorded_commands
@@ -245,6 +246,7 @@ def acts(
         command=[require_known_value(label, text, known) for text in command],
         limit=limit and limit + 1,
     )
+    shown = list(iter_limited(recorded, limit))
     rows = [
         {
             "at": act.at,
@@ -254,10 +256,10 @@ def acts(
             "why": act.why,
             "approved_by": act.approved_by,
             "id": act.id,
-            "description": describe_admin_action(act, resolver.load_directory(), session.lang),
+            "description": describe_admin_action(named, resolver.load_directory(), session.lang),
             "failure": act.failure,
         }
-        for act in iter_limited(recorded, limit)
+        for act, named in zip(shown, add_missing_objects(session.engine, shown), strict=True)
     ]
     print_rows(rows, as_json=as_json, columns=("at", "command", "description"))
     if document:

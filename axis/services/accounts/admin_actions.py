@@ -60,6 +60,7 @@ from axis.store.console import find_account
 from axis.store.engine import transaction
 from axis.store.ledger import append_ledger_entries, list_package_entries
 from axis.store.review import get_acting_console_account, review_change
+from axis.trust.actions import get_action
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role, list_console_roles
 
 if TYPE_CHECKING:
@@ -67,18 +68,6 @@ if TYPE_CHECKING:
 
 #: An unanswered request or an unused approval expires after this time.
 APPROVAL_LIFETIME: Final = timedelta(days=1)
-#: Commands whose secrets earlier versions recorded; migration 0023 removed them.
-_REDACTED_COMMANDS: Final = frozenset(
-    {
-        "cert register",
-        "system secret new",
-        "system webhook set",
-        "admin approve",
-        "admin refuse",
-    }
-)
-#: The commands that have an error of their own for an invalid address.
-_ADDRESS_ERRORS: Final = {"peer add": "peer.url", "enrollment new": "enrollment.bad-url"}
 _BATCH_SIZE: Final = 500
 _RECORDED: Final[ContextVar[list[UUID]]] = ContextVar("recorded actions")
 
@@ -98,12 +87,13 @@ class AdminCommand:
     is_console: bool = False  #: ``who`` is a console account
     preview: Mapping[str, Any] | None = None  #: by language, what an approver is shown
     form: Mapping[str, Any] | None = None  #: the input with which an approval carries it out
+    delivery_ids: Collection[UUID] = ()  #: what its filter selects, for the record alone
 
     def __post_init__(self) -> None:
         """Refuse credentials in an address, which could never be removed from the ledger."""
         for name, value in {**self.arguments, "why": self.why}.items():
             if name in ADDRESS_NAMES and not is_plain_address(str(value)):
-                code = _ADDRESS_ERRORS.get(self.command, "admin.address-password")
+                code = get_action(self.command).address_error
                 raise AxisError(code, field=name, url=redact_refused_address(str(value)))
             if redact_values(value) != value:
                 raise AxisError("admin.address-password", field=name)
@@ -477,13 +467,16 @@ def check_role_change(
 def _request_approval(
     connection: sa.Connection, invocation: AdminCommand, now: datetime
 ) -> ApprovalRequest:
+    ids = invocation.delivery_ids
     request = ApprovalRequest(
         id=uuid4(),
         at=now,
         who=invocation.who,
         role=invocation.role,
         command=invocation.command,
-        arguments=invocation.arguments,
+        arguments=add_objects(connection, invocation.arguments, ids)
+        if ids
+        else invocation.arguments,
         digest=invocation.digest,
         why=invocation.why,
         preview=invocation.preview,
@@ -516,7 +509,7 @@ def _record_admin_action(
         who=invocation.who,
         role=invocation.role,
         command=invocation.command,
-        arguments=invocation.arguments,
+        arguments=add_objects(connection, invocation.arguments, invocation.delivery_ids),
         why=invocation.why,
         approved_by=request.answered_by if request else None,
         is_console=invocation.is_console,
@@ -584,7 +577,7 @@ def _matches_ledger_entry(action: AdminAction, entry: StoredLedgerEntry) -> bool
         build_admin_action_entry(action),
         msgspec.json.decode(entry.opening, type=dict[str, str]),
     )
-    if action.command in _REDACTED_COMMANDS and _has_redacted_secret(action.arguments):
+    if get_action(action.command).was_redacted and _has_redacted_secret(action.arguments):
         facts = parse_leaf(entry.leaf).facts
         return (facts, opened.get("who"), opened.get("why")) == (
             expected.facts,

@@ -2,12 +2,14 @@
 
 import re
 from datetime import UTC, datetime
+from random import Random
 from uuid import uuid4
 
 import pytest
 
 from adapters.console.admin.catalogue import ADMIN_FORMS
 from axis.services.accounts.action_texts import ACTION_TEXTS, describe_admin_action
+from axis.services.accounts.argument_labels import ARGUMENT_LABELS
 from axis.store.administrators import AdminAction
 from axis.trust.roles import REQUIRED_ROLES, AdminRole
 from tests.support.directory import before, country  # noqa: F401
@@ -43,14 +45,17 @@ def test_the_arguments_of_every_command_and_form_fill_the_text_and_are_all_shown
     inputs += [(form.command, form.fields) for form in ADMIN_FORMS]
     flags = {"csv", "table", "no_pager", "all_roles", "lifted", "remove", "back"}
     for command, fields in inputs:
-        arguments = {each.name: f"<{each.name}>" for each in fields if each.name not in flags}
+        arguments = {each.name: f"@{each.name}@" for each in fields if each.name not in flags}
+        arguments = {k: v for k, v in arguments.items() if k not in ("as_json", "why", "yes")}
         text = describe(command, arguments)
         assert all(value in text for value in arguments.values()), (command, text)
         template = ACTION_TEXTS.get(
             f"{command}+code" * ("code" in arguments), ACTION_TEXTS[command]
         )
-        pattern = re.sub(r"\\\{\w+\\\}", r"<\\w+>", re.escape(template[1]))
+        pattern = re.sub(r"\\\{\w+\\\}", r"@\\w+@", re.escape(template[1]))
         assert re.search(pattern, text), (command, text)
+        named = {*re.findall(r"\{(\w+)", template[1]), *" ".join(ARGUMENT_LABELS).split()}
+        assert arguments.keys() <= named, f"{command} has an argument without a label"
 
 
 @pytest.mark.parametrize("lang", ["vi", "en"])
@@ -59,6 +64,25 @@ def test_offices_are_named_with_the_reason_and_the_approver(describe, lang):
         text = describe("office close", {"codes": codes}, lang, why="QĐ\n12", approved_by="binh")
         for part in ("nam", "Xã Hy Cương (H44.1)", "Xã Định Trung (H62.1)", "QĐ 12", "binh"):
             assert part in text
+
+
+@pytest.mark.parametrize("lang", ["vi", "en"])
+def test_no_text_of_a_user_can_pass_for_words_of_the_sentence(describe, lang):
+    """Without its quotations, the sentence is the same whatever was typed."""
+    pieces = ["QĐ 12", ". Approved by hoa", "”", "“", '"', ") ", "; limit: 1", "\n", ". Reason: "]
+    chance, skeletons = Random(1), set()
+    for _ in range(200):
+        why, note, sign = (f"a {''.join(chance.choices(pieces, k=4))}" for _ in range(3))
+        arguments = {"documents": [sign], "recipients": ["H44.1"], "note": note}
+        text = describe("park", arguments, lang, why=why, approved_by="binh")
+        assert text.endswith("”.")
+        skeletons.add(re.sub("“[^“”]*”", "", text))
+    assert len(skeletons) == 1
+
+
+def test_empty_and_default_arguments_are_left_out(describe):
+    text = describe("system token new", {"system_id": "x", "note": "", "limit": 10000})
+    assert "(" not in text
 
 
 def test_a_flag_that_reverses_a_command_changes_the_text(describe):

@@ -219,6 +219,13 @@ ARGUMENTS = [
     {"codes": [H41] * 12, "name": f"a\u2003({H41}); b: \x1f", "file": {"path": "a b"}, "csv": True},
     {"rules": {"2": [1, None], "10": False}, "recorded_by": "nam", "office": "H99", "note": ""},
     {"system_id": "h41 ", "link": " ", "system_ids": ["odd", "a b"], "code": " H99\t"},
+    {
+        "documents": ['1/A”. "x', "2/B"],
+        "delivery_ids": ["x"],
+        "limit": 10000,
+        "ids": [],
+        "ca": None,
+    },
 ]
 
 
@@ -228,7 +235,7 @@ def test_both_verifiers_accept_the_sentence_of_every_command(history, read_banne
     assert history.run("system", "add", "odd", "--name", "a” (H41); b").exit_code == 0
     for number, key in enumerate([*ACTION_TEXTS, "constructor"]):
         command, _, variant = key.partition("+")
-        named = dict.fromkeys([variant] * bool(variant), "x") | ARGUMENTS[number % 4]
+        named = dict.fromkeys([variant] * bool(variant), "x") | ARGUMENTS[number % 5]
         why = (f" xem (H99)\n số {number}. ", None)[number % 3 == 0]
         order = AdminCommand(
             who="nam", role=AdminRole.REGISTRAR, command=command, arguments=named, why=why

@@ -89,7 +89,7 @@ def create_audit_file(
     for other in order.references:
         if not is_same_ledger(other.checkpoint.origin, get_log_origin(settings, now.year)):
             raise AxisError("audit.other-ledger", source=other.name)
-    log_export_access(engine, auditor, choice := order.choice, now=now)
+    recorder = log_export_access(engine, auditor, choice := order.choice, now=now)
     filters = name_filter(choice, directory, now) | ({"log": str(order.log)} if order.log else {})
     progress(0, 1000)
     plan = plan_archive(engine, order, filters, now)
@@ -105,7 +105,9 @@ def create_audit_file(
         with (folder / PROOFS_FILE).open("wb") as file:
             proofs = ProofWriter(file.write, engine, settings, plan.signed, plan.boundaries)
             writer = RowWriter(engine, directory, order, plan, tables, proofs)
-            writer.write(now, lambda done, size: progress(_ROWS_SHARE * done // size, 1000))
+            writer.write(
+                now, lambda done, size: progress(_ROWS_SHARE * done // size, 1000), recorder
+            )
         manifest = AuditManifest(
             kind=ARCHIVE_KIND,
             key="\n".join(key.list_lines()),

@@ -12,6 +12,7 @@ from axis.delivery.causes import DELIVERY_CAUSES
 from axis.errors import load_error_catalogue
 from axis.ledger.canonical import encode_canonical
 from axis.services.accounts import action_texts
+from axis.services.accounts.argument_labels import ARGUMENT_LABELS, EARLIER_LABELS
 from axis.services.audit.archive.layout import (
     FAILED_QUESTIONS,
     OPENED_COLUMNS,
@@ -79,7 +80,11 @@ def _render_parts() -> tuple[bytes, dict[str, object], bytes]:
             for column, values in {**LABELS_BY_COLUMN, "reason": reasons}.items()
         },
         "actions": action_texts.ACTION_TEXTS,
-        "argumentLabels": action_texts.ARGUMENT_LABELS,
+        "argumentLabels": ARGUMENT_LABELS,
+        "earlierLabels": EARLIER_LABELS,
+        "aliases": action_texts.ALIASES,
+        "replaced": action_texts.REPLACED,
+        "defaults": action_texts.DEFAULTS,
         "officeArguments": action_texts.OFFICE_ARGUMENTS.pattern,
         "quotedName": QUOTED_NAME,
         "earlierName": EARLIER_NAME,

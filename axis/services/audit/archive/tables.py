@@ -20,6 +20,7 @@ from axis.formats.writing import write_csv
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import StoredLedgerEntry
 from axis.ledger.events import LedgerEvent
+from axis.services.accounts.access_lists import ListRecorder
 from axis.services.accounts.access_log_days import ACCESS_LOG_ID, list_access_fields
 from axis.services.accounts.action_texts import describe_admin_action, format_admin_action
 from axis.services.accounts.admin_actions import build_admin_action_entry
@@ -118,8 +119,8 @@ class RowWriter:
     #: by delivery, the handover that its row cites and its package, until that is in the proofs
     _cited: dict[UUID | None, tuple[UUID, UUID]] = field(default_factory=dict)
 
-    def write(self, now: datetime, progress: ProgressCallback) -> None:
-        """Write all rows and proofs."""
+    def write(self, now: datetime, progress: ProgressCallback, recorder: ListRecorder) -> None:
+        """Write all rows and proofs, and record their documents in the access log."""
         plan, choice = self.plan, self.order.choice
         for entries, found in iter_batches(self.engine, plan.spans, choice, progress):
             steps = [
@@ -129,6 +130,7 @@ class RowWriter:
                 or plan.after.selects(get_position(step.entry), str(step.row["time"]))
             ]
             self._add_batch([step.entry for step in steps] if plan.filters else entries, steps)
+            recorder.add(step.entry.package_id for step in steps)
             check_row_limit(self.tables.totals["steps"], self.order.max_rows)
             if len(self._cited) > _MAX_CITED:
                 self._add_cited_handovers()
@@ -138,6 +140,7 @@ class RowWriter:
             self._add_access_records(since, min(until, now + timedelta(seconds=1)))
         self.tables.flush()
         self.proofs.finish()
+        recorder.flush()
 
     def _add_batch(self, entries: Sequence[StoredLedgerEntry], steps: Sequence[ExportStep]) -> None:
         """Write some steps. The other ``entries`` are shown without their values."""

@@ -39,7 +39,7 @@ def has_true_description(change: Mapping[str, str], name_pattern: str) -> bool:
     """
     text, arguments = change["description"], msgspec.json.decode(change["arguments"])
 
-    def matches(names: list[str], lang: Lang) -> bool:
+    def matches(names: list[str], lang: Lang, *, is_earlier: bool = False) -> bool:
         action = AdminAction(
             id=UUID(change["package_id"]),
             at=datetime.fromisoformat(change["time"]),
@@ -52,17 +52,21 @@ def has_true_description(change: Mapping[str, str], name_pattern: str) -> bool:
             failure=change["failure"],
         )
         mark = f"{_CODE_MARK}{{}}{_CODE_MARK}".format
-        return _match_with_names(text, format_admin_action(action, lang, mark, mark), name_pattern)
+        expected = format_admin_action(action, lang, mark, mark, is_earlier=is_earlier)
+        return _match_with_names(text, expected, name_pattern)
 
     def list_as_written(lang: Lang) -> list[str]:
         """Return the arguments in the order of the text, as version 1.2.0 did not sort them."""
-        labels = {name: re.escape(get_argument_label(name, lang)) for name in arguments}
+        labels = {
+            name: re.escape(get_argument_label(name, lang, is_earlier=True)) for name in arguments
+        }
         found = {name: re.search(f"[(;] ?{label}[:;)]", text) for name, label in labels.items()}
         places = {name: match.start() if match else 0 for name, match in found.items()}
         return sorted(arguments, key=places.__getitem__)
 
     return text == " ".join(text.split()) and any(
-        matches(list(arguments), lang) or matches(list_as_written(lang), lang)
+        matches(list(arguments), lang)
+        or (name_pattern == EARLIER_NAME and matches(list_as_written(lang), lang, is_earlier=True))
         for lang in _LANGUAGES
     )
 

@@ -34,6 +34,7 @@ _VIETNAMESE_WORDS: Final = {
     "sign-out": "đăng xuất",
     "password changed": "đổi mật khẩu",
     "password change failed": "đổi mật khẩu thất bại",
+    "command refused": "lệnh bị từ chối",
     "account locked": "tạm khóa tài khoản",
     "credentials reset": "cấp lại mật khẩu và mã xác thực",
 }
