@@ -282,7 +282,7 @@ def download_proof(visit: ConsoleRequest) -> ConsoleResponse:
         if scope
         else get_entry_receipt(source, entry_id)
     )
-    visit.log_access(text=str(receipt.entry.package_id))
+    visit.log_list([receipt.entry.package_id])
     return build_download_response(str(receipt.proof), receipt.name)
 
 

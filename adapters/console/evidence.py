@@ -30,12 +30,11 @@ def download_evidence(visit: ConsoleRequest) -> FileDownload:
     if visit.scope is not None and (scope := build_document_scope(visit)):
         require_history_in_scope(history, visit.scope)
         history = filter_history_for_office(scope, history, name=package_id)
-    assert visit.record is not None  # noqa: S101  the application sets it
-    visit.recorded = visit.record(
+    visit.write_access(
         DocumentAccess(
             who=visit.person.name,
             action="evidence make",
-            document=package_id,
+            packages=history.packages,
             criteria=["document"],
             text=package_id,
             why=why,

@@ -35,7 +35,6 @@ def show_link(request: ConsoleRequest) -> ConsoleResponse:
     status = next((each for each in links if wanted in ("", each.peer.system_id)), None)
     if wanted and status is None:  # an alert may name a peer that is another axis
         return redirect(request.link(f"/systems/{wanted}"))
-    request.log_access()
     values = _load_details(request, status) if status else {}
     return render_page(request, "link.html", links=links, link_status=status, **values)
 
@@ -56,10 +55,13 @@ def _load_details(request: ConsoleRequest, status: LinkStatus) -> dict[str, Any]
     found = list_held_with_packages(
         engine, settings, system_id, with_refused=bool(request.text("all"))
     )
+    held = select_page(request, [item for item, _ in found], _MAX_ROWS)
+    ids = [each.delivery.package_id for each in refused.deliveries]
+    request.log_list([*ids, *(item.package_id for item in held.rows)])
     return {
         "refused": build_delivery_rows(request, refused.deliveries, refused.why),
         "totals": replace(totals, lines=others),
-        "held": select_page(request, [item for item, _ in found], _MAX_ROWS),
+        "held": held,
         "packages": {item.doc_id: package for item, package in found},
         "remedy": lambda item: describe_remedy(item, request.lang),
         "name": make_office_lookup_by_code(get_current_directory(request), now),

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from http.cookies import CookieError, SimpleCookie
-from typing import Final, overload
+from typing import overload
 from urllib.parse import quote, urlencode
 from uuid import UUID
 
@@ -19,22 +19,17 @@ from adapters.gateway.installation import GatewayServices
 from adapters.gateway.parameters import parse_uuid_parameter, validate_field_value
 from adapters.web.uploads import UploadedFile
 from axis.bilingual import BilingualText
+from axis.delivery.selection import Selection
 from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentAccess
 from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError, Lang
 from axis.formats.days import parse_typed_date
+from axis.services.accounts.access_lists import describe_list, list_criteria
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import ConsoleUser
 from axis.services.search.selection import SelectionResolver
-
-#: Fields that select documents. Only their names are written to the access log.
-_SEARCH_CRITERIA_FIELDS: Final = (
-    *("cause", "document", "from", "need", "office", "older", "overdue", "package", "province"),
-    *("q", "receiver", "recipient", "sender", "state", "system", "to", "urgency", "urgent"),
-    *("branch", "format", "until"),
-)
 
 FormFields = Mapping[str, Sequence[str]]
 
@@ -61,6 +56,7 @@ class ConsoleRequest:
     signed_in: ConsoleUser | None = None
     request_id: str = ""
     record: Callable[[DocumentAccess], Future[None]] | None = None  #: writes an access log entry
+    selection: Selection | None = None  #: what the fields select, once that is known
     recorded: Future[None] | None = None  #: completes when the entry is written
     #: the province to which the user is limited; None for a national account or a viewer
     scope: ProvinceScope | None = None
@@ -106,27 +102,30 @@ class ConsoleRequest:
         user = self.signed_in
         return user is not None and self.is_permitted is not None and self.is_permitted(user, path)
 
+    def describe_access(self, *, text: str = "", form: str = "") -> DocumentAccess:
+        """Return the access log entry of this request, without the documents of its answer."""
+        criteria = list_criteria(self.selection, text=text, form=form)
+        text = text or " ".join(self.texts("document", most=255)) or self.text("package")
+        return DocumentAccess(
+            who=self.person.name,
+            action=f"/{self.path.split('/')[1]}",
+            criteria=criteria,
+            text=text,
+        )
+
     def log_access(
         self, *packages: Package, delivery_ids: Sequence[UUID] = (), text: str = ""
     ) -> Future[None]:
-        """Write an access log entry for the documents that the response shows.
+        """Write an access log entry for each document that the response shows, or else one."""
+        entry = self.describe_access(text=text)
+        return self.write_access(replace(entry, packages=packages, delivery_ids=delivery_ids))
 
-        The entry names the given documents, or else the list that the request's fields select. It
-        is written while the page is rendered, and the response is not sent until it is stored.
-        """
-        entry = DocumentAccess(
-            who=self.person.name,
-            action=f"/{self.path.split('/')[1]}",
-            packages=packages,
-            delivery_ids=delivery_ids,
-            criteria=[
-                name
-                for name in _SEARCH_CRITERIA_FIELDS
-                if any(self.form.get(name) or self.query.get(name, ()))
-            ],
-            names=(names := [] if text else self.texts("document", most=255)),
-            text=text or " ".join(names) or self.text("package"),
-        )
+    def log_list(self, package_ids: Iterable[UUID | None], *, text: str = "") -> None:
+        """Write one access log entry for a list, whose rows have these packages."""
+        self.write_access(describe_list(self.describe_access(text=text), package_ids))
+
+    def write_access(self, entry: DocumentAccess) -> Future[None]:
+        """Write an entry while the page is rendered. The response waits until it is stored."""
         assert self.record is not None  # noqa: S101  the application sets it
         self.recorded = self.record(entry)
         return self.recorded

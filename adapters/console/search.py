@@ -32,6 +32,7 @@ from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload, re
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.selection import STATE_ALIASES, STATE_NAMES_VI, SelectedState
 from axis.errors import AxisError, FaultCategory
+from axis.services.accounts.access_lists import ListRecorder, get_row_id
 from axis.services.search.queries import (
     MAX_COUNTED_MATCHES,
     DocumentSearchResult,
@@ -64,7 +65,6 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
             asked=False,
             suggestions=list_suggestions(visit, error.refusal),
         )
-    visit.log_access(text=text)
     found = search_documents(
         visit.installation.engine,
         _widen_empty_query(query),
@@ -73,6 +73,7 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
         also_words=visit.text("all") == "1",
         unrouted=resolver.unrouted,
     )
+    visit.log_list((each.package.id for each in found.results), text=text)
     if found.only is not None and text and not visit.text("all"):
         return redirect(visit.link(f"/document/{found.only}"))
     near = []
@@ -115,7 +116,8 @@ def download_results(visit: ConsoleRequest) -> FileDownload:
     by_recipient = visit.get_choice("by", ("document", "recipient")) == "recipient"
     resolver, query = get_resolver(visit), _widen_empty_query(_parse_query(visit))
     also_words = visit.text("all") == "1"
-    visit.log_access(text=query.text)
+    access = visit.describe_access(text=query.text, form=form)
+    recorder = ListRecorder(access, lambda entry: visit.write_access(entry).result())
     name = f"{visit.say('van-ban', 'documents')}-{visit.now.astimezone(VIETNAM_TIMEZONE):%Y-%m-%d}"
 
     def prepare(job: DownloadJob) -> Path:
@@ -127,6 +129,7 @@ def download_results(visit: ConsoleRequest) -> FileDownload:
 
         reporter, path = create_reporter(resolver), job.folder / f"{name}.{form}"
         rows = iter_result_rows(reporter, iter_batches(), query, by_recipient=by_recipient)
+        rows = recorder.iter_rows(rows, get_row_id)
         with path.open("wb") as file:
             write_result_file(
                 file, rows, query, form=form, by_recipient=by_recipient, lang=visit.lang

@@ -72,11 +72,12 @@ def resolve_fields(
     typed["urgency"] += ["urgent"] * bool(request.get_choice("urgent", ("yes",)))
     since, until = request.text("from", most=40), request.text("until", most=40) or until
     try:
-        return resolver.resolve(since=since, until=until, **typed)
+        request.selection = resolver.resolve(since=since, until=until, **typed)
     except AxisError as error:
         if error.code.startswith("document."):  # the error page names similar documents
             request.log_access().result()
         raise
+    return request.selection
 
 
 def list_suggestions(request: ConsoleRequest, error: Refusal) -> list[Suggestion]:

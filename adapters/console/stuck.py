@@ -113,7 +113,7 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
         engine, chosen, settings, now=visit.now, lang=visit.lang, limit=limit + 1
     )
     unrouted = list_incoming_unrouted(visit)
-    visit.log_access()
+    visit.log_list(each.delivery.package_id for each in found.deliveries[:limit])
     rows = build_delivery_rows(visit, found.deliveries[:limit], found.why)
     if len(found.deliveries) <= limit:  # a sorted part of the list would mislead
         rows = sort_rows(
@@ -185,16 +185,23 @@ def _find_common_reason(rows: Sequence[StuckDeliveryRow]) -> DeliveryExplanation
 
 def download_contacts(visit: ConsoleRequest) -> ConsoleResponse:
     """Return a CSV file with the contact details of offices that have pending deliveries."""
-    installation = visit.installation
+    installation, chosen = visit.installation, parse_delivery_filter(visit)
     offices = list_office_backlogs(
         installation.engine,
-        parse_delivery_filter(visit),
+        chosen,
         installation.settings,
         directory=get_current_directory(visit),
         now=visit.now,
         unrouted=list_incoming_unrouted(visit),
     )
-    visit.log_access()
+    # The file names no document, but shows the recipients of those that were asked for.
+    is_named = visit.text("package") or visit.texts("document", most=255)
+    shown = (
+        find_deliveries(installation.engine, chosen, limit=MAX_SELECTED_DELIVERIES)
+        if is_named
+        else ()
+    )
+    visit.log_access(delivery_ids=[match.delivery.id for match in shown])
     vi = visit.lang == "vi"
     text = io.StringIO(newline="")
     write_csv(text, [CONTACT_COLUMNS[vi], *(_build_contact_row(office) for office in offices)])
@@ -233,7 +240,7 @@ def show_action_preview(visit: ConsoleRequest) -> ConsoleResponse:
     authorize_command(
         visit.installation.engine, _build_authorization_request(visit, action_request, selection)
     )
-    visit.log_access(delivery_ids=visit.get_uuids("id", most=MAX_SELECTED_DELIVERIES))
+    visit.log_list(each.delivery.package_id for each in selection.deliveries[:_MAX_GROUPS])
     by_office = _find_successor_ids(visit, selection)
     target = find_code_holders(visit, action_request.to or "")
     name = make_office_lookup_by_code(get_current_directory(visit), visit.now)
@@ -448,6 +455,7 @@ def _build_authorization_request(
         arguments=arguments,
         why=order.why,
         effect=selection.digest,
+        delivery_ids=selection.ids,
         preview={
             lang: {
                 "summary": get_action_description(order.act, lang),

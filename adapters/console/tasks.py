@@ -66,7 +66,6 @@ def show_tasks(visit: ConsoleRequest) -> ConsoleResponse:
         )
         page, labels = select_page(visit, offices), list(map(common["label"], TaskState))
         return render_page(visit, "tasks.html", place=None, page=page, labels=labels, **common)
-    visit.log_access()
     name = cache(make_office_lookup_by_id(directory, now))
 
     def list_values(task: OfficeTask) -> tuple[object, ...]:
@@ -74,11 +73,13 @@ def show_tasks(visit: ConsoleRequest) -> ConsoleResponse:
         return task.package.sign, *offices, task.due_on, common["label"](task.state)
 
     chosen = [task for task in tasks if not state or task.state == state]
+    shown = select_page(visit, sort_rows(visit, chosen, list_values))
+    visit.log_list(task.package.id for task in shown.rows)
     return render_page(
         visit,
         "task_list.html",
         place=get_office_snapshot(directory, office_id, at=now) if office_id else None,
-        page=select_page(visit, sort_rows(visit, chosen, list_values)),
+        page=shown,
         name=name,
         today=now.astimezone(VIETNAM_TIMEZONE).date(),
         **common,

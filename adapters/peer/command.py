@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from axis.addresses import redact_values
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.output import (
     add_output_format_options,
     format_table_cell,
@@ -268,7 +269,7 @@ def held(session: CommandSession, as_json: bool, with_refused: bool = False) -> 
         | {"code": item.refusal.code, "why": item.refusal.text(session.lang)}
         | {"next": describe_remedy(item, session.lang), "is_kept": item.digest is not None}
         | {"sign": package and package.sign, "subject": package and package.subject}
-        for item, package in found
+        for item, package in log_rows(session, found, get_id=lambda each: each[0].package_id)
     ]
     if not rows or not is_table_output():
         print_rows(rows, as_json=as_json, columns=(*columns, "why", "next"))

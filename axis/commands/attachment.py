@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
@@ -222,7 +223,7 @@ def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_j
             "at_peer": recipient.is_at_peer,
             "fetched_at": recipient.delivery.fetched_at,
         }
-        for recipient in found
+        for recipient in log_rows(session, found, get_id=lambda each: each.package.id)
     ]
     if rows:
         columns = ("sign", "from", "to", "name", "state", "fetched_at")

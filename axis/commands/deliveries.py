@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
-from uuid import UUID
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.filters import (
     add_delivery_filter_options,
     build_delivery_filter,
@@ -30,7 +30,9 @@ from axis.delivery.causes import (
 
 if TYPE_CHECKING:
     from axis.errors import Lang
-    from axis.services.deliveries.stuck import DeliveryMatch
+    from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch
+
+_SELECTED_KEY = "axis.deliveries"
 
 
 class _ActionCommand(click.Command):
@@ -40,6 +42,30 @@ class _ActionCommand(click.Command):
         """Run the command."""
         pin_action_filter(ctx)
         return super().invoke(ctx)
+
+    @staticmethod
+    def select_deliveries(context: click.Context) -> tuple[DeliveryFilter, list[DeliveryMatch]]:
+        """Return the filter and its deliveries, which the record and the action share."""
+        from axis.services.deliveries.stuck import find_deliveries, require_deliveries
+
+        session, ids, limit = context.obj, context.params["delivery_ids"], context.params["limit"]
+        if _SELECTED_KEY not in context.meta:
+            chosen = build_delivery_filter(session, context.params, ids, is_for_action=True)
+            if not chosen.to_facts():
+                raise click.UsageError(
+                    translate("specify delivery IDs or at least one filter option")
+                )
+            if ids:
+                require_deliveries(session.engine, ids)
+            matches = find_deliveries(session.engine, chosen, limit=limit and limit + 1)
+            if limit and matches[limit:]:
+                text = translate(
+                    "more than {limit} deliveries match; use --limit 0 to include the others"
+                )
+                print_at_end(text.format(limit=limit))
+            context.meta[_SELECTED_KEY] = chosen, matches[: limit or None]
+        chosen, matches = context.meta[_SELECTED_KEY]
+        return chosen, matches
 
 
 def _build_action_command(act: str, line: str, examples: str) -> click.Command:
@@ -83,14 +109,12 @@ def _run_operator_action(
     act: str,
     /,
     *,
-    delivery_ids: tuple[UUID, ...],
     why: str,
     who: str | None,
     yes: bool,
     as_json: bool,
-    limit: int | None,
     to: str | None = None,
-    **filter_values: Any,
+    **_filter_values: Any,
 ) -> None:
     from uuid import uuid4
 
@@ -98,25 +122,17 @@ def _run_operator_action(
     from axis.delivery.states import OperatorAction
     from axis.services.accounts.os_account import get_os_account
     from axis.services.deliveries.actions import apply_operator_action
-    from axis.services.deliveries.stuck import find_deliveries, require_deliveries, select_unrouted
+    from axis.services.deliveries.stuck import select_unrouted
     from axis.services.installation.resources import open_sealer
 
     session: CommandSession = context.obj
-    chosen = build_delivery_filter(session, filter_values, delivery_ids, is_for_action=True)
-    if not chosen.to_facts():
-        raise click.UsageError(translate("specify delivery IDs or at least one filter option"))
-    if delivery_ids:
-        require_deliveries(session.engine, delivery_ids)
-    matches = find_deliveries(session.engine, chosen, limit=limit and limit + 1)
-    if limit and matches[limit:]:
-        text = translate("more than {limit} deliveries match; use --limit 0 to include the others")
-        print_at_end(text.format(limit=limit))
-        del matches[limit:]
+    chosen, matches = _ActionCommand.select_deliveries(context)
     if held := select_unrouted(session.resolver.unrouted, chosen):
         text = translate("not included: {count} packages without deliveries; see `axis stuck`")
         print_at_end(text.format(count=len(held)))
     if not yes:
-        _print_action_preview(session, matches, act, as_json=as_json)
+        shown = log_rows(session, matches, chosen.selection, get_id=lambda m: m.delivery.package_id)
+        _print_action_preview(session, list(shown), act, as_json=as_json)
         return
     settings = session.settings
     result = apply_operator_action(

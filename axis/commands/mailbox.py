@@ -10,6 +10,7 @@ from uuid import UUID
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.filters import echo_selection, filter_option
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
@@ -82,7 +83,7 @@ def inbox(
         for row in iter_limited(deliveries, limit)
     ]
     print_rows(
-        rows,
+        log_rows(session, rows, selection),
         as_json=as_json,
         columns=("delivery_id", "to", "from", "what", "sign", "subject", "lane", "state", "waits"),
         headings=(

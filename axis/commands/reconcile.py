@@ -7,6 +7,7 @@ from pathlib import Path
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.import_problems import print_import_warnings, report_import_problems
 from axis.commands.support.output import add_output_format_options, print_message, print_rows
@@ -67,18 +68,19 @@ def reconcile(
             until=until.replace(tzinfo=VIETNAM_TIMEZONE) + timedelta(days=1) if until else None,
         )
     print_import_warnings(found.remarks, session.lang)
+    rows = [
+        {
+            "difference": difference.difference.value,
+            "name": difference.name,
+            "line": difference.line,
+            "state": difference.given.state.value if difference.given else None,
+            "to": difference.given.address if difference.given else None,
+            "delivery_id": difference.given.delivery_id if difference.given else None,
+        }
+        for difference in found.differences
+    ]
     print_rows(
-        [
-            {
-                "difference": difference.difference.value,
-                "name": difference.name,
-                "line": difference.line,
-                "state": difference.given.state.value if difference.given else None,
-                "to": difference.given.address if difference.given else None,
-                "delivery_id": difference.given.delivery_id if difference.given else None,
-            }
-            for difference in found.differences
-        ],
+        log_rows(session, rows),
         as_json=as_json,
         columns=("difference", "name", "line", "state", "to", "delivery_id"),
     )

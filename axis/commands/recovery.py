@@ -7,7 +7,7 @@ from uuid import UUID
 
 import click
 
-from axis.commands.support.authorization import bind_approval
+from axis.commands.support.authorization import bind_approval, log_rows
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import print_gap
 from axis.commands.support.output import (
@@ -77,6 +77,7 @@ def status(
     items = list_items(session.engine, session.settings, with_closed=with_closed)
     engine, settings = session.engine, session.settings
     lost = describe_lost_content(engine, items)
+    list(log_rows(session, lost, get_id=UUID))
     if stop or credentials:
         rows = review_credentials(engine, settings, datetime.now(UTC), with_closed=with_closed)
     else:

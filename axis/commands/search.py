@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from axis import VIETNAM_TIMEZONE
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.dates import add_period_options
 from axis.commands.support.documents import (
     print_unread_count,
@@ -297,7 +298,9 @@ def _write_file(
     from axis.services.status.rows import write_result_file
 
     with open_durably(output) as file:
-        rows = _iter_rows(session, batches, query, by)
+        rows = log_rows(
+            session, _iter_rows(session, batches, query, by), query.selection, form=form
+        )
         write_result_file(
             file, rows, query, form=form, by_recipient=by == "recipient", lang=session.lang
         )
@@ -315,7 +318,11 @@ def _print_results(
     from axis.services.status.rows import DOCUMENT_FIELDS, RECIPIENT_FIELDS
 
     is_by_recipient = options["by"] == "recipient"
-    rows = _iter_rows(session, batches, query, options["by"])
+    parts = ([batch] for batch in batches if batch) if is_live else iter([batches])
+    rows = chain.from_iterable(
+        log_rows(session, _iter_rows(session, part, query, options["by"]), query.selection)
+        for part in parts
+    )
     if not is_table_output():
         fields = RECIPIENT_FIELDS if is_by_recipient else DOCUMENT_FIELDS
         print_rows(rows, as_json=options["as_json"], columns=fields)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.dates import add_period_options
 from axis.commands.support.filters import add_delivery_filter_options, build_delivery_filter
 from axis.commands.support.language import translate
@@ -93,6 +94,12 @@ def stuck(
             raise click.UsageError(translate("--summary cannot be combined with --by or a filter"))
         _print_summary(session, now=now, as_json=as_json)
         return
+    if by and chosen.selection.package_ids:  # the counts show who has been sent these documents
+        list(
+            log_rows(
+                session, chosen.selection.package_ids, chosen.selection, get_id=lambda key: key
+            )
+        )
     if by and _print_totals(session, chosen, by, now=now, limit=limit, as_json=as_json):
         return
     prefers_summary = by is None and not chosen.to_facts() and is_table_on_terminal()
@@ -113,7 +120,7 @@ def stuck(
     rows, found = list_stuck_rows(session, chosen, limit)
     if by:  # nothing was counted, and this form of the command may not identify documents
         rows = [row for row in rows if row["state"] == "refused" and not row["delivery_id"]]
-    rows = list(iter_limited(rows, limit))
+    rows = list(log_rows(session, iter_limited(rows, limit), chosen.selection))
     if any(row["state"] == UnroutedCause.HELD for row in rows):
         print_at_end(translate("`axis peer held` lists the IDs of the packages that a link holds"))
     if not rows and chosen.is_default:
@@ -156,6 +163,7 @@ def _print_requests(
         }
         for request in iter_limited(found, limit)
     ]
+    rows = list(log_rows(session, rows, chosen.selection))
     if rows or as_json:
         print_rows(
             rows,

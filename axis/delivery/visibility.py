@@ -71,7 +71,8 @@ class DocumentAccess:
     names: Sequence[str] = ()  #: of the documents to which a list is limited
     entry: int | UUID | None = None  #: a ledger entry; its package is recorded
     log: int | None = None  #: the log that contains ``entry``; default: the newest
-    criteria: Sequence[str] = ()  #: names of the search criteria
-    #: a document number, or search words, of which only keyed digests are recorded
+    listed: Collection[UUID] = ()  #: the packages or deliveries in a list, which gets one entry
+    criteria: Sequence[str] = ()  #: such as ``office=H41``
+    #: what was typed to find documents, of which only keyed digests are recorded
     text: str = ""
     why: str | None = None

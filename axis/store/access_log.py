@@ -6,12 +6,14 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
+from typing import Final
 from uuid import UUID
 
 import sqlalchemy as sa
 
 from axis.store.tables.administrators import ADMIN_ACT, ADMINISTRATOR, CONSOLE_ACCOUNT, READING
 from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.visibility import build_id_filter
 
 
 class SigninEvent(StrEnum):
@@ -24,6 +26,7 @@ class SigninEvent(StrEnum):
     PASSWORD_CHANGE_FAILED = "password change failed"  # noqa: S105
     CREDENTIALS_RESET = "credentials reset"
     ACCOUNT_LOCKED = "account locked"
+    COMMAND_REFUSED = "command refused"  #: of a person who has left
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,11 +38,15 @@ class AccessLogEntry:
     who: str
     action: str  #: a command such as ``trace``, or a page of the console such as ``/search``
     package_id: UUID | None = None  #: None for a list or a search
-    criteria: str = ""  #: names of the search criteria, such as ``office since words``
+    criteria: str = ""  #: such as ``rows=20 office=H41 words``; only names up to version 1.2.0
     words: str = ""  #: keyed digests of the searched words
     why: str | None = None
+    documents: str | None = None  #: see :func:`list_document_keys`; queries do not load it
 
 
+#: The hexadecimal digits of a key. A list of a million has another document's once in 280 million.
+_KEY_LENGTH: Final = 12
+_ENTRIES: Final = sa.select(*(column for column in READING.c if column.name != "documents"))
 #: Built once: the console inserts a row for each page that shows documents.
 _INSERT_ENTRY = sa.insert(READING)
 
@@ -60,7 +67,7 @@ def list_access_log_entries(
     since: datetime | None = None,
     until: datetime | None = None,
     only_searches: bool = False,
-    events: Collection[SigninEvent] = (),
+    events: Collection[SigninEvent] | None = (),
     limit: int | None = None,
 ) -> Iterator[AccessLogEntry]:
     """Yield the access log entries in a period (``until`` is exclusive), newest first.
@@ -73,15 +80,18 @@ def list_access_log_entries(
         since: the start of the period.
         until: the end of the period.
         only_searches: return only the entries for searches by words.
-        events: return the entries of these events instead of those about documents.
+        events: return the entries of these events instead of those about documents; None: both.
         limit: the maximum number of entries.
     """
     c = READING.c
-    query = sa.select(READING).order_by(c.at.desc(), c.id).limit(limit)
-    query = query.where(c.action.in_(events) if events else c.action.not_in(list(SigninEvent)))
+    query = _ENTRIES.order_by(c.at.desc(), c.id).limit(limit)
+    if events is not None:
+        query = query.where(c.action.in_(events) if events else c.action.not_in(list(SigninEvent)))
     if package is not None:
-        is_viewed = c.package_id.in_(sa.select(PACKAGE.c.id).where(package))
-        query = query.where(is_viewed | c.package_id.in_(also) if also else is_viewed)
+        is_viewed = c.package_id.in_(related := sa.select(PACKAGE.c.id).where(package))
+        ids = find_subject_ids(connection, {*also, *connection.scalars(related)})
+        is_listed = (c.documents.contains(key) for key in list_document_keys(ids).split())
+        query = query.where(sa.or_(is_viewed, c.package_id.in_(also), *is_listed))
     if who:
         query = query.where(c.who.in_([who] if isinstance(who, str) else who))
     if since is not None:
@@ -92,6 +102,32 @@ def list_access_log_entries(
         query = query.where(c.words != "")
     for row in connection.execute(query):
         yield AccessLogEntry(**row._asdict())
+
+
+def find_subject_ids(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
+    """Return the packages that some packages or deliveries are about, and any other IDs."""
+    found, subject = set(ids), sa.func.coalesce(PACKAGE.c.about_package_id, PACKAGE.c.id)
+    for key, value in ((DELIVERY.c.id, DELIVERY.c.package_id), (PACKAGE.c.id, subject)):
+        pairs = connection.execute(sa.select(key, value).where(build_id_filter(key, found))).all()
+        found = found.difference(old for old, _ in pairs).union(new for _, new in pairs)
+    return found
+
+
+def list_document_keys(subject_ids: Collection[UUID]) -> str:
+    """Return what an entry stores about the documents of a list."""
+    return " ".join(sorted(key.hex[:_KEY_LENGTH] for key in subject_ids))
+
+
+def iter_listed_documents(
+    connection: sa.Connection, since: datetime, until: datetime
+) -> Iterator[str]:
+    """Yield the ID and the documents of each list in a period, in the order of the daily digest."""
+    c = READING.c
+    query = sa.select(c.id, c.documents).where(c.at >= since, c.at < until, c.documents != "")
+    for key, documents in connection.execute(
+        query.order_by(c.at, c.id).execution_options(yield_per=100)
+    ):
+        yield f"{key} {documents}"
 
 
 def select_account_names(connection: sa.Connection, *, only_readers: bool) -> set[str]:
@@ -110,7 +146,7 @@ def list_access_log_for_digest(
     ``since`` is inclusive and ``until`` is exclusive.
     """
     c = READING.c
-    query = sa.select(READING).where(c.at >= since, c.at < until).order_by(c.at, c.id)
+    query = _ENTRIES.where(c.at >= since, c.at < until).order_by(c.at, c.id)
     for row in connection.execute(query):
         yield AccessLogEntry(**row._asdict())
 

@@ -39,7 +39,7 @@ def _prepare_block(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     file = given.files.get("file")
     digest = hashlib.sha256(file.content).digest() if file else _parse_digest(request, given)
     recipients = list_file_recipients(installation.engine, digest, now=request.now)
-    request.log_access(delivery_ids=[recipient.delivery.id for recipient in recipients])
+    request.log_list(recipient.package.id for recipient in recipients)
     table = SummaryTable(
         title=say("Lượt chuyển phát có tệp này", "Deliveries that contain the file"),
         columns=[
@@ -128,7 +128,6 @@ FORMS: Final = (
         path="/admin/file/block",
         command="attachment block",
         section=SECTION,
-        title=BilingualText(vi="Chặn tệp độc hại", en="Block a harmful file"),
         description=BilingualText(
             vi="Chọn tệp hoặc nhập mã băm của tệp. Bản sao nằm trong tệp ZIP cũng được phát hiện.",
             en="Choose the file or enter its digest. Copies inside ZIP archives are also detected.",
@@ -144,7 +143,6 @@ FORMS: Final = (
         path="/admin/file/unblock",
         command="attachment unblock",
         section=SECTION,
-        title=BilingualText(vi="Bỏ chặn tệp", en="Unblock a file"),
         description=BilingualText(
             vi="Lượt chuyển phát đã bị cách ly vẫn bị giữ cho đến khi được cho chuyển tiếp.",
             en="Deliveries that are already in quarantine stay there until an operator releases "

@@ -8,6 +8,7 @@ from uuid import UUID
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_limit_option,
@@ -56,7 +57,7 @@ def list_entries(
         text = translate("showing {count} of {total} entries; use --limit 0 to get all of them")
         print_at_end(text.format(count=limit, total=size - (start or 0)))
     print_rows(
-        map(build_entry_row, found),
+        map(build_entry_row, log_rows(session, found, get_id=lambda entry: entry.package_id)),
         as_json=as_json,
         columns=("index", "time", "event", "doc", "from", "to", "reason", "status", "id"),
         spare=("id", "status", "reason", "from"),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.file_formats import (
     ROW_FILE_FORMATS,
@@ -103,7 +104,9 @@ def tasks(
     )
     is_list = overdue or bool(area["office"])
     build = task_tables.build_task_table if is_list else task_tables.build_count_table
-    table = build((t for t in found if not overdue or t.state is TaskState.OVERDUE), directory, now)
+    chosen = (task for task in found if not overdue or task.state is TaskState.OVERDUE)
+    shown = log_rows(session, chosen, form=form or "", get_id=lambda task: task.package.id)
+    table = build(shown, directory, now)
     if output is None or form is None:
         _print_table(session, table, is_list=is_list, as_json=as_json)
         return

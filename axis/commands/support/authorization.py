@@ -5,11 +5,11 @@ The records name the user, the change or the documents viewed, and the reason.
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from copy import copy
 from dataclasses import replace
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import click
 
@@ -17,16 +17,19 @@ from axis.commands.support.language import activate_language, split_paragraphs, 
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.formats.sanitizing import redact_url_to_host
+from axis.trust.actions import ACTIONS
+from axis.trust.roles import AdminRole
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+    from uuid import UUID
 
     from axis.commands.support.session import CommandSession
+    from axis.delivery.selection import Selection
     from axis.delivery.values import Package
     from axis.delivery.visibility import DocumentAccess
     from axis.errors import Lang
     from axis.services.accounts.admin_actions import AdminCommand
-    from axis.trust.roles import AdminRole
 
 
 class _SecretUrlParamType(click.types.StringParamType):
@@ -38,8 +41,7 @@ class _SecretUrlParamType(click.types.StringParamType):
 
 SECRET_URL_TYPE = _SecretUrlParamType()
 
-#: The commands that call :func:`log_shown_documents` once they know what they will show.
-_SELF_LOGGING_COMMANDS = frozenset({"status", "trace"})
+_Row = TypeVar("_Row")
 _WHY_OPTION_HELP = "Reason for the action, which is recorded in the ledger."
 
 
@@ -75,7 +77,11 @@ def with_authorization(command: click.Command, words: str, role: AdminRole) -> c
         if explain := getattr(command.callback, "explain_state", None):
             for lang, preview in (order.preview or {}).items():
                 preview["effect"] = explain(context, lang)
-        return _authorize_action(context.obj, order, only_shows=_is_dry_run(context.params))
+        only_shows = _is_dry_run(context.params)
+        if (select := getattr(command, "select_deliveries", None)) and not only_shows:
+            _authorize_action(context.obj, order, only_shows=True)
+            order = replace(order, delivery_ids=[match.delivery.id for match in select(context)[1]])
+        return _authorize_action(context.obj, order, only_shows=only_shows)
 
     return _wrap_with_why_option(command, answer)
 
@@ -96,20 +102,29 @@ def with_access_logging(command: click.Command, words: str, role: AdminRole) -> 
     instead. Accounts outside the caller's group cannot open the files that the command writes.
     """
 
-    def record(context: click.Context, why: str | None) -> AbstractContextManager[None]:
+    @contextmanager
+    def record(context: click.Context, why: str | None) -> Iterator[None]:
         from axis.workers.process import restrict_file_permissions
 
         restrict_file_permissions(0o027)
-        given = context.params
-        if not _prints_only_counts(words, given) and not given.get("yes"):
-            context.obj.access = _build_access(context, words, why)
-            if words not in _SELF_LOGGING_COMMANDS:
-                _write_access_log_entry(context.obj, role)
-            else:
-                _authorize_action(
-                    context.obj, _build_admin_action(context, words, role, why), only_shows=True
-                )
-        return nullcontext()
+        session, given = context.obj, context.params
+        if _prints_only_counts(words, given) or given.get("yes"):
+            yield
+            return
+        access = _build_access(context, words, why)
+        if ACTIONS[words].records_answer:
+            order = _build_admin_action(context, words, role, why)
+            _authorize_action(session, order, only_shows=True)
+            session.access = replace(access, document=None, names=(), delivery_ids=())
+        else:
+            _write_access_log_entry(session, access, role)
+        try:
+            yield
+        except AxisError:
+            if session.access and not session.is_access_recorded:
+                with suppress(AxisError):  # the request is on record, although it has no answer
+                    _write_access_log_entry(session, session.access)
+            raise
 
     return _wrap_with_why_option(command, record)
 
@@ -148,11 +163,27 @@ def log_shown_documents(
     session: CommandSession, packages: Collection[Package], name: str = ""
 ) -> None:
     """Record in the access log that a command shows some packages, and the history of ``name``."""
-    from axis.trust.roles import AdminRole
-
     if session.access is not None:
-        session.access = replace(session.access, packages=packages, document=name)
-        _write_access_log_entry(session, AdminRole.READER)
+        _write_access_log_entry(session, replace(session.access, packages=packages, document=name))
+
+
+def log_rows(
+    session: CommandSession,
+    rows: Iterable[_Row],
+    selection: Selection | None = None,
+    *,
+    form: str = "",
+    get_id: Callable[[_Row], UUID | None] | None = None,
+) -> Iterator[_Row]:
+    """Yield the rows of a list, or of a file in the format ``form``, once they are recorded."""
+    from axis.services.accounts.access_lists import ListRecorder, get_row_id, list_criteria
+
+    if (access := session.access) is None:
+        return iter(rows)
+    criteria = list_criteria(selection, text=access.text, form=form)
+    access = replace(access, criteria=criteria if selection else [*access.criteria, *criteria])
+    recorder = ListRecorder(access, partial(_write_access_log_entry, session))
+    return recorder.iter_rows(rows, get_id or cast("Callable[[_Row], UUID | None]", get_row_id))
 
 
 def _build_access(context: click.Context, command_path: str, why: str | None) -> DocumentAccess:
@@ -183,7 +214,9 @@ def _build_access(context: click.Context, command_path: str, why: str | None) ->
     )
 
 
-def _write_access_log_entry(session: CommandSession, role: AdminRole) -> None:
+def _write_access_log_entry(
+    session: CommandSession, entry: DocumentAccess, role: AdminRole = AdminRole.READER
+) -> None:
     from datetime import UTC, datetime
 
     from axis.commands.support.output import print_message
@@ -191,7 +224,7 @@ def _write_access_log_entry(session: CommandSession, role: AdminRole) -> None:
     from axis.services.installation.resources import open_sealer_if_readable
 
     # Until the entry is written, not even a suggestion may name a document.
-    entry, session.access = cast("DocumentAccess", session.access), None
+    base, session.access = session.access or entry, None
     sealer = open_sealer_if_readable(session.settings)
     log = partial(authorize_and_log_access, session.engine, sealer, role=role)
     try:
@@ -204,7 +237,7 @@ def _write_access_log_entry(session: CommandSession, role: AdminRole) -> None:
         print_message(
             'warning: no reason was given with --why; the access log records it as "not stated"'
         )
-    session.access = entry
+    session.access, session.is_access_recorded = base, True
 
 
 def _is_dry_run(values: Mapping[str, Any]) -> bool:

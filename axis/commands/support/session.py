@@ -9,7 +9,11 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
+from axis.trust.actions import ACTIONS
+
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from sqlalchemy import Engine
 
     from axis.delivery.visibility import DocumentAccess
@@ -28,6 +32,8 @@ class CommandSession:
         self.adapters = adapters
         self.lang = cast("Lang", lang)
         self.access: DocumentAccess | None = None  #: set once the account may read documents
+        self.is_access_recorded = False
+        self.words: Sequence[str] = ()  #: of the command line, without the global options
         self.admits_departed = False  #: the command itself decides about people who have left
         self._config = Path(config) if config else None
 
@@ -89,7 +95,10 @@ class CommandSession:
             from axis.services.accounts.departures import refuse_departed_account
             from axis.services.recovery.revocations import open_watched_database
 
-            refuse_departed_account(settings, name, open_watched_database)
+            # The arguments may be secret, so only the words of a known command are recorded.
+            starts = (" ".join(self.words[:count]) for count in (3, 2, 1))
+            command = f"axis {next(filter(ACTIONS.__contains__, starts), '')}".strip()
+            refuse_departed_account(settings, name, open_watched_database, command)
 
     @cached_property
     def engine(self) -> Engine:

@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.output import (
     add_output_format_options,
     format_utc_timestamp,
@@ -89,7 +90,7 @@ def unsynced(session: CommandSession, name: str, days: int, as_json: bool) -> No
         | {"since": format_utc_timestamp(message.since)}
         for message in messages
     ]
-    print_rows(rows, as_json=as_json, columns=_UNSYNCED_COLUMNS)
+    print_rows(log_rows(session, rows), as_json=as_json, columns=_UNSYNCED_COLUMNS)
 
 
 @click.command

@@ -27,8 +27,10 @@ from axis.store.access_log import (
     AccessLogEntry,
     build_package_filter,
     find_delivery_package_ids,
+    find_subject_ids,
     insert_access_log_entries,
     list_access_log_entries,
+    list_document_keys,
 )
 from axis.store.administrators import list_account_roles
 from axis.store.documents import find_owner_ids, select_document_packages
@@ -85,14 +87,14 @@ def _add_access_entries(
 ) -> None:
     """Add one access log entry for each document shown.
 
-    If no document is known, a single entry is added.
+    A list has a single entry, and so has an access to no known document.
     """
     shown, text = list(access.packages), access.text
     if access.document:
         shown += list_history_packages(connection, access.document)
         text = text if shown else access.document
     else:
-        for name in access.names or filter(None, [text]):
+        for name in access.names:
             shown += find_packages_by_id_or_name(connection, name.strip())
     if access.entry is not None:
         from axis.services.ledger.entries import look_up_entry  # slow to import
@@ -102,6 +104,8 @@ def _add_access_entries(
     package_ids = _find_document_keys(connection, shown)
     if access.delivery_ids:
         package_ids |= find_delivery_package_ids(connection, access.delivery_ids)
+    listed = find_subject_ids(connection, access.listed) if access.listed else set()
+    package_ids |= listed if len(listed) == 1 else set()
     words = extract_search_words(text)[:MAX_QUERY_WORDS] if sealer else ()
     log_entries = []
     for package_id in package_ids or (None,):
@@ -118,6 +122,7 @@ def _add_access_entries(
                     _hash_search_word(sealer, entry_id, word) for word in words if sealer
                 ),
                 why=access.why,
+                documents=list_document_keys(listed) or None,
             )
         )
     insert_access_log_entries(connection, log_entries)

@@ -25,6 +25,7 @@ from axis.store.access_log import (
     count_access_log_entries,
     delete_access_log_entries,
     find_oldest_access_time,
+    iter_listed_documents,
     list_access_log_for_digest,
 )
 from axis.store.engine import transaction
@@ -59,12 +60,7 @@ def record_daily_digests(
     missing = [day + timedelta(days=more) for more in range((today - day).days)]
     for day in missing:
         with transaction(engine) as connection:
-            count, digest = _compute_daily_digest(connection, day)
-            facts: dict[str, str | int] = {
-                "day": day.isoformat(),
-                "count": count,
-                "sha256": digest,
-            }
+            facts = _compute_daily_facts(connection, day)
             _append_ledger_entry(connection, sealer, LedgerEvent.READINGS_RECORDED, facts, now)
     return len(missing)
 
@@ -86,7 +82,9 @@ def find_tampered_days(engine: sa.Engine) -> Iterator[date]:
     day = max(min(days), kept_from)
     while day <= max(closed):
         with transaction(engine) as connection:
-            if closed.get(day, (0, _hash_entries(()))) != _compute_daily_digest(connection, day):
+            # A scheduler of version 1.2.0 records no digest of the lists.
+            sealed, facts = closed.get(day, {"count": 0}), _compute_daily_facts(connection, day)
+            if not sealed.items() <= facts.items():
                 yield day
         day += timedelta(days=1)
 
@@ -129,31 +127,34 @@ def _get_first_retained_day(settings: RetentionSettings, now: datetime) -> date 
     return now.astimezone(VIETNAM_TIMEZONE).date() - timedelta(days=max(days, 2)) if days else None
 
 
-def _load_daily_digests(connection: sa.Connection) -> tuple[dict[date, tuple[int, str]], date]:
+def _load_daily_digests(connection: sa.Connection) -> tuple[dict[date, Mapping[str, object]], date]:
     """Return the daily access log counts and hashes, and the first unpurged day.
 
     The values are read from the ledger.
     """
-    closed = {}
+    closed: dict[date, Mapping[str, object]] = {}
     kept_from = date.min
     for entry in list_package_entries(connection, [ACCESS_LOG_ID]):
         leaf = parse_leaf(entry.leaf)
         facts = leaf.facts if isinstance(leaf.facts, dict) else {}
         if leaf.event == LedgerEvent.READINGS_RECORDED:
             day = date.fromisoformat(str(facts["day"]))
-            closed[day] = (int(facts["count"]), str(facts["sha256"]))
+            closed[day] = facts
         elif leaf.event == LedgerEvent.READINGS_PURGE:
             kept_from = max(kept_from, date.fromisoformat(str(facts["before"])))
     return closed, kept_from
 
 
-def _compute_daily_digest(connection: sa.Connection, day: date) -> tuple[int, str]:
-    records = list(
-        list_access_log_for_digest(
-            connection, _get_start_of_day(day), _get_start_of_day(day + timedelta(days=1))
-        )
-    )
-    return len(records), _hash_entries(records)
+def _compute_daily_facts(connection: sa.Connection, day: date) -> dict[str, str | int]:
+    """Return the facts of a day's ledger entry. Audit files omit the documents of lists."""
+    period = _get_start_of_day(day), _get_start_of_day(day + timedelta(days=1))
+    records = list(list_access_log_for_digest(connection, *period))
+    facts: dict[str, str | int] = {"day": day.isoformat(), "count": len(records)}
+    facts["sha256"], hasher = _hash_entries(records), hashlib.sha256()
+    for line in iter_listed_documents(connection, *period):
+        hasher.update(f"{line}\n".encode())
+        facts["lists_sha256"] = hasher.hexdigest()
+    return facts
 
 
 def _hash_entries(records: Iterable[AccessLogEntry]) -> str:

@@ -6,13 +6,13 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 from unicodedata import normalize
 from urllib.parse import quote
-from uuid import UUID
+from uuid import UUID, uuid4
 
 import sqlalchemy as sa
 
@@ -27,10 +27,13 @@ from axis.services.accounts.admin_actions import (
 )
 from axis.services.accounts.approvers import require_other_administrator
 from axis.services.accounts.os_groups import ADMIN_GROUP, is_machine_account, list_os_groups
+from axis.services.installation.resources import use_database
 from axis.settings import Settings
 from axis.store import administrators, console
+from axis.store.access_log import AccessLogEntry, SigninEvent, insert_access_log_entries
 from axis.store.engine import open_read_only_engine, transaction
 from axis.store.review import get_acting_scope, review_change
+from axis.trust.actions import list_actions
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole, list_console_roles
 
 if TYPE_CHECKING:
@@ -39,7 +42,7 @@ if TYPE_CHECKING:
 
 #: A folder in the home with an empty file for each departure, for use while the database is down.
 DEPARTED_FOLDER: Final = "departed"
-_GRANTS: Final = ("admin add", "admin role", "console account add", "console account reset")
+_GRANTS: Final = list_actions(lambda action: action.grants_access)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -197,9 +200,9 @@ def _describe_departure(departure: Departure) -> Iterator[RightChange]:
 
 
 def refuse_departed_account(
-    settings: Settings, name: str, open_current: Callable[[Settings], sa.Engine]
+    settings: Settings, name: str, open_current: Callable[[Settings], sa.Engine], command: str = ""
 ) -> None:
-    """Raise ``admin.departed`` if the access of an operating system account has ended.
+    """Record and raise ``admin.departed`` if the access of an operating system account has ended.
 
     ``open_current`` applies lost revocations, so that a rollback is not taken for a return.
     """
@@ -208,10 +211,21 @@ def refuse_departed_account(
     else:
         engine = open_read_only_engine(settings.database_url, answer_s=2)
     try:
-        if _check_departure(engine, settings, name):
-            raise AxisError("admin.departed", account=name)
+        has_departed = _check_departure(engine, settings, name)
     finally:
         engine.dispose()
+    if has_departed:
+        event, now = SigninEvent.COMMAND_REFUSED, datetime.now(UTC)
+        entry = AccessLogEntry(
+            id=uuid4(), at=now, who=name, action=event.value, criteria=f"address= {command}"
+        )
+        with (
+            suppress(AxisError, sa.exc.SQLAlchemyError),  # the command is refused in any case
+            use_database(settings.database_url) as writable,
+            transaction(writable) as connection,
+        ):
+            insert_access_log_entries(connection, [entry])
+        raise AxisError("admin.departed", account=name)
 
 
 def _get_marker(settings: Settings, name: str) -> Path:

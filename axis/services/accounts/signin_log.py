@@ -69,7 +69,9 @@ def record_signin_event(
 
 def list_signin_events(*, only_failures: bool) -> list[SigninEvent]:
     """Return the kinds of event, for a query of the access log."""
-    return [event for event in SigninEvent if not only_failures or event.endswith("failed")]
+    return [
+        event for event in SigninEvent if not only_failures or event.endswith(("failed", "refused"))
+    ]
 
 
 def parse_signin_entry(entry: AccessLogEntry) -> tuple[int, str, str]:

@@ -10,20 +10,25 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.selection import Selection
 from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentAccess
 from axis.formats.spelling import extract_search_words
 from axis.ledger.entry import EntrySealer
+from axis.services.accounts.access_lists import format_criteria, list_criteria
 from axis.services.accounts.access_log import (
     build_document_filter,
     build_related_filter,
     has_searched,
     record_access,
 )
+from axis.services.accounts.action_objects import add_missing_objects
+from axis.services.accounts.admin_actions import list_admin_actions
 from axis.services.audit.access import authorize_auditor
 from axis.services.search.selection import SelectionResolver
 from axis.settings import AuditSettings
 from axis.store.access_log import AccessLogEntry, SigninEvent, list_access_log_entries
+from axis.store.administrators import AdminAction
 from axis.store.engine import transaction
 from axis.store.packages import find_packages
 
@@ -41,6 +46,7 @@ class AccessLogQuery:
     since: datetime | None = None
     until: datetime | None = None
     events: Sequence[SigninEvent] = ()  #: selects their entries instead of those about documents
+    is_timeline: bool = False  #: selects the entries of all events too
 
 
 def query_access_log(
@@ -77,7 +83,9 @@ def query_access_log(
     words = extract_search_words(asked.searched)
     with transaction(engine) as connection:
         auditor = authorize_auditor(connection, settings, why)
-    criteria = [name for name in AccessLogQuery.__slots__ if getattr(asked, name)]
+    accounts = asked.who if isinstance(asked.who, str) else ",".join(asked.who or ())
+    criteria = format_criteria({"account": accounts, "document": bool(asked.document)})
+    criteria += list_criteria(Selection(since=asked.since, until=asked.until), text=asked.searched)
     action = "audit signins" if asked.events else "audit readings"
     access = DocumentAccess(who=auditor.who, action=action, criteria=criteria, why=why)
     record_access(engine, None, access, now=now)
@@ -103,7 +111,7 @@ def query_access_log(
             since=asked.since,
             until=asked.until,
             only_searches=bool(words),
-            events=asked.events,
+            events=None if asked.is_timeline else asked.events,
             limit=None if words else limit,
         )
         if words:
@@ -113,6 +121,18 @@ def query_access_log(
         ids = {record.package_id for record in records if record.package_id}
         packages = known | find_packages(connection, ids)
     return [(record, _get_document_number(packages, record.package_id)) for record in records]
+
+
+def list_account_actions(
+    resolver: SelectionResolver, asked: AccessLogQuery, limit: int | None
+) -> list[AdminAction]:
+    """Return the actions for a timeline that :func:`query_access_log` has allowed."""
+    is_role = bool(resolver.settings.audit.role)  # it cannot read requests and credentials
+    who = resolver.find_accounts(list(asked.who or ()), only_readers=is_role)
+    actions = list_admin_actions(
+        resolver.engine, who=who, command=None, since=asked.since, until=asked.until, limit=limit
+    )
+    return list(actions) if is_role else add_missing_objects(resolver.engine, actions)
 
 
 def _get_document_number(packages: Mapping[UUID, Package], package_id: UUID | None) -> str | None:

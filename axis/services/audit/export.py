@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import UTC, datetime
 from itertools import islice
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -22,6 +22,7 @@ from axis.durable import replace_durably, write_durably
 from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.note import VerifierKey
+from axis.services.accounts.access_lists import ListRecorder, format_criteria
 from axis.services.accounts.access_log import record_access
 from axis.services.audit.access import (
     AuditorIdentity,
@@ -157,7 +158,7 @@ def export_audit_rows(
     if branch is not None:
         offices = build_directory_branch(directory, branch, branch_at or now, as_of=as_of)
         choice = replace(choice, branch=offices)
-    log_export_access(engine, auditor, choice, now=now)
+    recorder = log_export_access(engine, auditor, choice, now=now, form=form)
     checkpoints, unsigned = _choose_checkpoints(engine, choice, log, earlier, now)
     last = checkpoints[-1]
     parameters = _ExportParameters(
@@ -177,7 +178,7 @@ def export_audit_rows(
     files = earlier.files if earlier else []
     # 3. Write the parts; after a crash, the last, incomplete part is written again.
     start = (files[-1].log or last.log, files[-1].until) if files else (0, 0)
-    rows = _iter_rows(engine, directory, parameters, start, progress)
+    rows = _iter_rows(engine, directory, parameters, start, progress, recorder)
     gaps = tuple(list_gaps(engine))
     notes = describe_selection(
         choice,
@@ -188,7 +189,10 @@ def export_audit_rows(
     )
     notes += [gap.describe().in_language(parameters.lang or lang) for gap in gaps]
     layout = ExportLayout(lang=parameters.lang, notes=notes)
-    _write_part_files(rows, parameters, layout, folder, files)
+    try:
+        _write_part_files(rows, parameters, layout, folder, files)
+    finally:
+        recorder.flush()  # the complete parts of a failed export stay
     # 4. Write and sign the manifest.
     manifest = ExportManifest(
         kind=MANIFEST_KIND,
@@ -214,19 +218,24 @@ def export_audit_rows(
 
 
 def log_export_access(
-    engine: sa.Engine, auditor: AuditorIdentity, choice: ExportFilter, *, now: datetime
-) -> None:
-    """Write the access log entry of an export, which names the documents of its filter."""
-    named = (term.values for term in choice.selection.terms if term.name == "document")
+    engine: sa.Engine,
+    auditor: AuditorIdentity,
+    choice: ExportFilter,
+    *,
+    now: datetime,
+    form: str = "zip",
+) -> ListRecorder:
+    """Record that an export begins, and return the recorder for the documents of its rows."""
+    parts = record_filter(choice)
+    criteria = format_criteria(parts | {"document": "document" in parts, "time_zone": False})
     access = DocumentAccess(
-        who=auditor.who,
-        action="audit export",
-        text=choice.document or "",
-        names=next(named, ()),
-        criteria=sorted(record_filter(choice)),
-        why=auditor.why,
+        who=auditor.who, action="audit export", criteria=criteria, why=auditor.why
     )
     record_access(engine, None, access, now=now)
+    access = replace(access, criteria=[*criteria, f"file={form}"])
+    return ListRecorder(
+        access, lambda entry: record_access(engine, None, entry, now=datetime.now(UTC))
+    )
 
 
 def _choose_checkpoints(
@@ -302,6 +311,7 @@ def _iter_rows(
     parameters: _ExportParameters,
     start: tuple[int, int],
     progress: ProgressCallback,
+    recorder: ListRecorder,
 ) -> Iterator[ExportRow]:
     """Yield the rows of an export from a log and index on."""
     choice, lang, limit = parameters.choice, parameters.lang, parameters.max_rows
@@ -312,9 +322,10 @@ def _iter_rows(
         for span in found.spans
     )
     batches = iter_batches(engine, spans, choice, progress)
-    for count, row in enumerate((step.row for _, steps in batches for step in steps), start=1):
+    for count, step in enumerate((step for _, steps in batches for step in steps), start=1):
         check_row_limit(count, limit)
-        yield add_readable_columns(row, directory, lang) if lang else row
+        recorder.add([step.entry.package_id])
+        yield add_readable_columns(step.row, directory, lang) if lang else step.row
 
 
 def _read_progress(folder: Path) -> _ExportProgress | None:

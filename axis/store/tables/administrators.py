@@ -69,9 +69,10 @@ READING = sa.Table(
     sa.Column("who", sa.String(255), nullable=False),
     sa.Column("action", sa.String(64), nullable=False),  # a command, or a page such as /search
     sa.Column("package_id", sa.Uuid),  # null: a search or a list
-    sa.Column("criteria", sa.Text, nullable=False),  # names of the search criteria
+    sa.Column("criteria", sa.Text, nullable=False),  # the number of rows, and the selection
     sa.Column("words", sa.Text, nullable=False),  # a keyed digest of each searched word
     sa.Column("why", sa.Text),
+    sa.Column("documents", sa.Text),  # of a list or a file: a short key of each of its documents
     sa.Index("ix_reading_at", "at"),
 )
 add_index(READING, "ix_reading_package_id", "package_id", where="package_id is not null")

@@ -5,10 +5,12 @@ from __future__ import annotations
 import csv
 import io
 import json
+import re
 import shlex
 import zipfile
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from itertools import product
 from pathlib import Path
 from uuid import uuid4
 
@@ -24,14 +26,18 @@ from adapters.console.downloads import writers
 from axis import VIETNAM_TIMEZONE
 from axis.ledger.entry import parse_leaf
 from axis.ledger.events import LedgerEvent
+from axis.services.accounts.access_log import list_document_accesses
+from axis.services.accounts.admin_actions import set_roles
 from axis.services.audit.manifest import load_export_signer, verify_export
 from axis.services.installation.key_files import create_notary_key
+from axis.services.search.indexing import SearchIndexer
 from axis.settings import AuditSettings
 from axis.store.access_log import list_access_log_entries
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.ledger import append_ledger_entries
 from axis.store.tables.ledger import LEDGER_INBOX
+from axis.trust.roles import AdminRole
 from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.admin_console import AdminConsole, Client, Page, build_admin_console
@@ -168,11 +174,55 @@ def test_export_verifies_and_is_recorded_for_the_account(
     ]
     assert download(client, "audit-report").status == 200
     with transaction(console.axis.engine) as connection:
-        (access,) = list_access_log_entries(connection)
+        access, _ = sorted(
+            list_access_log_entries(connection), key=lambda e: "rows" not in e.criteria
+        )
         recorded = connection.execute(sa.select(LEDGER_INBOX)).all()
     assert (access.who, access.action, access.why) == ("mai", "audit export", "12/QĐ-TTr")
+    assert {"rows=3", f"begin={DAY}", f"end={DAY}", "file=jsonl"} <= {*access.criteria.split()}
     assert [parse_leaf(row.leaf).event for row in recorded] == [LedgerEvent.LEDGER_EXPORT] * 2
     assert {json.loads(row.opening)["who"] for row in recorded} == {"mai"}
+
+
+@pytest.mark.parametrize(("people", "status"), [((), 200), (("mai",), 200), (("hoa",), 422)])
+@pytest.mark.parametrize("province", [None, H41])
+def test_an_auditor_exports_without_a_role_unless_others_are_named(
+    console, province, people, status
+):
+    set_roles(console.axis.engine, "hoa", set(AdminRole), by="test", now=NOW)
+    audit = AuditSettings(people=people)
+    console.services.settings = structs.replace(console.services.settings, audit=audit)
+    client = console.sign_in("mai", "auditor", province=province)
+    pages = [download(client, file) for file in ("audit-export", "audit-report")]
+    assert [page.status for page in pages] == [status] * 2
+
+
+def test_the_access_log_names_exactly_the_documents_that_an_account_has_got(console):
+    """The observer looks for each document's number in the answer."""
+    engine = console.axis.engine
+    SearchIndexer(engine).run_round(NOW)
+    days = {"from": str(DAY)}
+    requests = [
+        lambda c: c.get("/search"),
+        lambda c: c.get("/search/download", format="csv"),
+        lambda c: c.get("/search/download", format="xlsx", by="recipient", sender=H41, **days),
+        lambda c: c.get("/stuck"),
+        lambda c: download(c, "audit-export", format="jsonl"),
+        lambda c: download(c, "audit-export", format="zip"),
+    ]
+    signs = [sign for sign, _, _ in DOCUMENTS]
+    for number, (province, ask) in enumerate(product((None, H41, H14), requests)):
+        name = f"reader{number}"
+        page = ask(console.sign_in(name, "auditor", province=province))
+        text = re.sub(r"/18,\d+/VPCP", "", read_text(page.content))  # DocumentIds have a counter
+        seen = {sign for sign in signs if sign in text}
+        readers = {s: {e.who for e in list_document_accesses(engine, s, limit=99)} for s in signs}
+        assert {sign for sign in signs if name in readers[sign]} == seen, (province, number)
+    # A number that was only typed is no reading.
+    client = console.sign_in("clerk", "auditor", province=H14)
+    assert "2/NA" not in read_text(client.get("/search/download", format="csv").content)
+    client.get("/search", q="2/NA")
+    assert "clerk" not in {each.who for each in list_document_accesses(engine, "2/NA", limit=99)}
 
 
 def test_an_export_has_every_hour_of_new_years_day(

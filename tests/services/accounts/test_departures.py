@@ -59,6 +59,8 @@ def test_every_command_through_sudo_is_refused(run, all_commands, monkeypatch):
     for words in all_commands - {"admin approve"}:
         assert run.refusal("nam", *words.split(), "--help").code == "admin.departed", words
     assert run("lan", "envelope", "new", "--help").exit_code == 0
+    refused = run.done("hoa", "audit", "signins", "--by", "nam", "--why", "kiểm tra")
+    assert {row["details"][5:] for row in refused} == all_commands - {"admin approve"}
 
 
 def test_neither_the_list_of_auditors_nor_an_outage_lets_the_person_in(run):
@@ -86,6 +88,28 @@ def test_a_preview_or_a_failure_changes_nothing_and_a_repetition_succeeds(run, m
     assert run.done("hoa", *REMOVE)[0]["revoked_roles"] == []
     assert run.done("hoa", "admin", "acts", "--by", "nam")
     assert run.refusal("hoa", "admin", "remove", "console:hoa", "--yes").code == "admin.last"
+
+
+def test_the_last_administrator_on_the_server_stays_although_the_console_has_one(run):
+    run.done("hoa", "console", "account", "add", "mai", "--role", "registrar")
+    run.done("hoa", "admin", "add", "console:mai", "--all")
+    run.done("hoa", *REMOVE)
+    for words in (("remove", "hoa", "--yes"), ("role", "hoa", "keeper")):
+        assert run.refusal("hoa", "admin", *words).code == "admin.last"
+
+
+def test_root_has_a_way_back_only_while_the_server_has_no_administrator(run, monkeypatch):
+    require_approval(run)
+    appoint = ("admin", "add", "lan", "--all", "--why", "QĐ 9")
+    assert run.refusal("root", *appoint).facts["problem"] is None
+    left = ("lan", "root")  # the accounts of both administrators were deleted
+    monkeypatch.setattr("axis.services.accounts.approvers.has_os_account", left.__contains__)
+    for words in (("add", "hao", "--all"), ("add", "lan", "--role", "keeper"), REMOVE[1:]):
+        assert run.refusal("root", "admin", *words).facts["problem"] == "admin.none-on-server"
+    assert run.refusal("lan", *appoint).code == "admin.not-permitted"
+    run.done("root", *appoint)
+    assert [(a.who, a.why) for a in run.acts()[:1]] == [("root", "QĐ 9")]
+    assert run.refusal("root", "admin", "add", "root", "--all").code == "admin.not-permitted"
 
 
 def test_root_and_the_service_keep_their_commands(run):
