@@ -16,6 +16,7 @@ from axis.proxy import DIRECT, is_listed, normalize_exception, parse_proxy_setti
 
 #: For values that can contain spaces.
 PUNCTUATION: Final = r"[,;\n]"
+URL_PATTERN: Final = re.compile(r"(?i)https?://[^\s/?#]+([/?#]\S*)?")
 #: A URL can contain a comma or a semicolon.
 URL_SEPARATOR: Final = r"(?i)[\s,;]+(?=https?://)|[\s,;]+$"
 
@@ -107,6 +108,9 @@ class DoctorSettings(SettingsSection, frozen=True):
     quiet_factor: float = 3.0  #: a system is quiet after this multiple of its usual silence
     quiet_least_h: float = 8.0  #: minimum silence of a quiet system, in hours of working days
 
+    def __post_init__(self) -> None:
+        self.split_entries("database_folders", separator=r"[,;\s]\s*(?=/)")
+
 
 class ProxySettings(SettingsSection, frozen=True):
     """Settings for the proxy of outgoing HTTP connections."""
@@ -147,6 +151,9 @@ class AlertSettings(SettingsSection, frozen=True):
     retry_most_s: float = 3600.0  #: maximum retry delay
     heartbeat: str = ""  #: URL of an outside monitor, requested after each round; empty: none
 
+    def __post_init__(self) -> None:
+        self.split_entries("webhooks", separator=URL_SEPARATOR)
+
 
 class MetricSettings(SettingsSection, frozen=True):
     """Settings for the Prometheus metrics endpoint."""
@@ -179,6 +186,9 @@ class ScheduledReport(SettingsSection, frozen=True):
     at: str = ""  #: earliest time of day, such as ``13:30``; empty: when the period is closed
     lang: str = "vi"  #: ``vi`` or ``en``
     mail_to: tuple[str, ...] = ()  #: addresses that get the files
+
+    def __post_init__(self) -> None:
+        self.split_entries("formats")
 
 
 class ReportSettings(SettingsSection, frozen=True):
@@ -232,6 +242,9 @@ class PolicySettings(SettingsSection, frozen=True):
     """Settings that restrict which offices may send documents to each other."""
 
     rules: tuple[str, ...] = ()  #: ``deny new from level=commune to level=central``; first match
+
+    def __post_init__(self) -> None:
+        self.split_entries("rules", separator=r"[,;\s]\s*(?=(?:allow|deny) +\S+ +from )")
 
 
 class AccessSettings(SettingsSection, frozen=True):

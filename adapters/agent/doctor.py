@@ -10,6 +10,7 @@ from concurrent import futures
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache, partial
+from itertools import filterfalse
 from pathlib import Path
 from typing import Final, Literal
 
@@ -27,9 +28,10 @@ from adapters.agent.settings import load_agent_settings
 from adapters.agent.spool import OPEN_JOB_STATES, SendJob, SpooledDelivery
 from adapters.agent.trust_refresh import refresh_own_trust
 from adapters.client.errors import get_message_and_hint
-from axis.addresses import redact_address
+from axis.addresses import redact_address, redact_refused_address
 from axis.background import BackgroundCall
 from axis.errors import AxisError, Lang
+from axis.sections import URL_PATTERN
 from axis.trust.certificates import get_common_name
 from axis.trust.material import load_trust_material
 from axis.trust.path import get_path_validator
@@ -111,6 +113,9 @@ def _say(lang: Lang, vi: str, en: str) -> str:
 
 
 def _check_settings(agent: AgentServices, lang: Lang) -> AgentCheckResult:
+    for url in filterfalse(URL_PATTERN.fullmatch, agent.settings.crl_urls):
+        entry, example = redact_refused_address(url), "http://ca.example.vn/ca.crl"
+        raise AxisError("agent.list-entry", key="crl_urls", entry=entry, example=example)
     text = f"{agent.settings.office} → {redact_address(agent.settings.url)}"
     return AgentCheckResult(check="settings", outcome="ok", text=text)
 

@@ -19,6 +19,7 @@ from axis.formats import decoding
 from axis.formats.bounded import read_file
 from axis.formats.forms import edit_settings, read_form, read_form_bytes, resolve_saved_path
 from axis.proxy import parse_proxy_setting
+from axis.sections import URL_SEPARATOR, SettingsSection
 from axis.trust.certificates import Certificate, parse_leaf_certificate
 from axis.trust.keys import load_key
 from axis.trust.sign import Signer, create_signer
@@ -65,7 +66,7 @@ class AgentWebSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown
     port: Annotated[int, msgspec.Meta(ge=0, le=65535)] = 0  #: 0: a free port, kept across restarts
 
 
-class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class AgentSettings(SettingsSection, frozen=True, kw_only=True):
     """The settings of an office agent.
 
     Paths are relative to the agent's folder.
@@ -105,6 +106,8 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
 
     def __post_init__(self) -> None:
         parse_proxy_setting(self.proxy)
+        self.split_entries("former", "groups")
+        self.split_entries("crl_urls", separator=URL_SEPARATOR)
 
 
 def load_agent_settings(folder: Path) -> AgentSettings:

@@ -18,7 +18,7 @@ from axis.commands.support.session import CommandSession
     help="Keep trying for this long if the database or RabbitMQ is unavailable.",
 )
 @click.option(
-    "--check", is_flag=True, help="Only validate the settings, without contacting any server."
+    "--check", is_flag=True, help="Only validate the settings. No server needs to be running."
 )
 @click.pass_obj
 def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
@@ -42,8 +42,11 @@ def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
     restrict_file_permissions()
     settings = session.settings
     if check:
+        is_valid = _check_entries(session)
         validate_settings(settings, session.adapters, "serve")
-        _check_entries(session)
+        if not is_valid:  # the axis starts with such entries
+            click.get_current_context().exit(1)
+        print_message("the settings are valid")
         return
     if not is_keeper_running(settings.path("rabbitmq")):
         settings = session.load_configured_settings()  # The saved broker address is outdated.
@@ -57,8 +60,8 @@ def init(session: CommandSession, wait_s: float, check: bool = False) -> None:
     print_message("the tables, keys and queues are ready")
 
 
-def _check_entries(session: CommandSession) -> None:
-    """Print the invalid entries, and exit with 1 if there are any. The axis starts with them."""
+def _check_entries(session: CommandSession) -> bool:
+    """Print the invalid entries of lists, and return whether there are none."""
     from axis.operations.list_settings import list_entry_problems
 
     problems, is_complete = list_entry_problems(session.settings)
@@ -69,6 +72,4 @@ def _check_entries(session: CommandSession) -> None:
         )
     for problem in problems:
         print_refusal(problem.refusal, session.lang)
-    if problems:
-        click.get_current_context().exit(1)
-    print_message("the settings are valid")
+    return not problems

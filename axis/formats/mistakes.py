@@ -245,12 +245,14 @@ def _coerce_value(value: Any, kind: inspect.Type) -> Any:
 
 
 def _split_list_item(item: Any, kind: inspect.ListType | inspect.VarTupleType) -> list[Any]:
-    """Split an item of a setting that contains several addresses, dates or date ranges."""
+    """Split an item of a setting that contains several addresses, choices, numbers or dates."""
     if not isinstance(item, str) or isinstance(kind, inspect.ListType):  # settings are tuples
         return [item]
     parts = [part.strip() for part in re.split("[,;\n]", item) if part.strip()]
     if isinstance(kind.item_type, inspect.DateType):
         return [day for part in parts for day in _expand_date_range(part)]
+    if isinstance(kind.item_type, inspect.LiteralType | inspect.IntType):
+        return parts or [item]
     return parts if len(parts) > 1 and all(map(_ADDRESS.fullmatch, parts)) else [item]
 
 

@@ -1,6 +1,7 @@
 """An entry of a list setting takes effect, or is reported by its name."""
 
 import json
+from contextlib import suppress
 from datetime import UTC, datetime
 
 import msgspec
@@ -8,11 +9,13 @@ import pytest
 from click.testing import CliRunner
 
 import cli
+from axis.errors import AxisError
+from axis.operations.doctor.checks import ALL_CHECKS
 from axis.operations.doctor.runner import run_checks
 from axis.operations.list_settings import list_entry_problems
 from axis.settings import Settings, parse_settings
 from axis.trust.roles import REQUIRED_ROLES, requires_approval, select_rules
-from tests.support.documents import H41
+from tests.support.documents import H14, H41
 from tests.support.installation import build
 
 #: For each list, an entry that is right and one that can never apply.
@@ -43,7 +46,8 @@ ENTRIES = {
     "workdays.off": ("2026-01-02", "Tết"),
     "workdays.worked": ("2026-01-10", "Tết"),
 }
-#: The doctor reports a folder that it cannot watch, and the scheduler an invalid report.
+RULE = "deny new,recall from any to any because quy chế, điều 2"
+#: The doctor reports a folder that it cannot watch. Reports have a test of their own.
 REPORTED_ELSEWHERE = {"doctor.database_folders", "reports.schedule"}
 
 
@@ -80,12 +84,45 @@ def test_only_an_entry_that_can_apply_passes_the_check(check, key):
     right, wrong = ENTRIES[key]
     assert check(key, [right] if right else []).exit_code == 0
     assert check(key, [wrong]).exit_code != 0
+    with suppress(AxisError):  # some entries keep the settings from loading at all
+        settings = parse_settings(check.path.read_text(), {}, source="a test")
+        assert any(each.troubles for each in run_checks(settings, ["lists", "alerts"]))
+
+
+def test_no_two_checks_have_one_name():
+    assert len({check.name for check in ALL_CHECKS}) == len(ALL_CHECKS)
+
+
+def test_an_invalid_format_of_a_scheduled_report_is_reported(check):
+    report = {"name": "a", "report": "daily"}
+    assert check("reports.schedule", [report | {"formats": "pdf, xlsx"}]).exit_code == 0
+    assert check("reports.schedule", [report | {"formats": "pdf, xslx"}]).exit_code == 1
+
+
+@pytest.mark.parametrize(
+    "terms", [f"office={H41} office={H14}", "level=commune level=central", "!any", "!under=H00"]
+)
+def test_a_rule_that_cannot_mean_what_it_says_is_reported_and_allows_nothing(check, terms):
+    rules = [f"allow any from {terms} to any", "deny any from any to any"]
+    assert check("policy.rules", rules).exit_code == 1
+    words, variables = ["policy", "check", H41, H14, "new"], {"AXIS_CONFIG": str(check.path)}
+    done = CliRunner().invoke(cli.axis, [*words, "--json"], env=variables)
+    assert json.loads(done.stdout)["allowed"] is False
+
+
+def test_a_rule_about_a_closed_office_is_reported(check):
+    rules = [f"deny any from any to office={H14}"]
+    assert check("policy.rules", rules).exit_code == 0
+    words = ["office", "close", H14, "--on", "2026-01-01", "--basis", "NQ 1", "--why", "test"]
+    done = CliRunner().invoke(cli.axis, words, env={"AXIS_CONFIG": str(check.path)})
+    assert done.exit_code == 0, done.output
+    assert check("policy.rules", rules).exit_code == 1
 
 
 def test_the_doctor_names_the_same_entries_and_the_nearest_value(check):
     check("people.two_persons", "Purge; sytem token, search")
     settings = parse_settings(check.path.read_text(), {}, source="a test")
-    *_, outcome = run_checks(settings, ["settings"])
+    *_, outcome = run_checks(settings, ["lists"])
     found = [(e.code, e.facts["entry"], e.facts["similar"]) for e in outcome.troubles]
     assert found[0] == ("settings.entry-unknown", "sytem token", "system token")
     assert outcome.troubles[0].facts["problem"] == "settings.entry-similar"
@@ -109,6 +146,10 @@ def test_an_invalid_address_is_reported_without_its_password(check):
         ("trust.crl_urls", "http://a/1,2.crl, http://b/c", ("http://a/1,2.crl", "http://b/c")),
         ("console.networks", "10.0.0.0/8, ::1", ("10.0.0.0/8", "::1")),
         ("audit.people", "Nguyễn An, hoa", ("Nguyễn An", "hoa")),
+        ("attachments.reject", "invalid, unsigned", ("invalid", "unsigned")),
+        ("doctor.certificate_days", "60, 30", (60, 30)),
+        ("doctor.database_folders", "/a,b, /c", ("/a,b", "/c")),
+        ("policy.rules", f"{RULE}; {RULE}\\n{RULE}", (RULE,) * 3),
         ("audit.people", " , ", (" , ",)),  # an empty list would admit everybody
     ],
 )

@@ -28,7 +28,7 @@ from axis.directory.column_names import find_enum_value
 from axis.directory.groups import ExpandedGroup, list_with_ancestors
 from axis.directory.resolution import find_code_holder
 from axis.directory.snapshot import Directory
-from axis.directory.values import OfficeLevel, OfficeState, to_micros
+from axis.directory.values import Office, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError
 
 
@@ -67,6 +67,21 @@ class PolicyRule:
     sender: tuple[PolicyCondition, ...]
     recipient: tuple[PolicyCondition, ...]
     reason: str
+
+    def list_codes(self) -> list[str]:
+        """Return the office codes in the rule's conditions."""
+        terms = (*self.sender, *self.recipient)
+        return [term.value for term in terms if term.kind in ("office", "under")]
+
+    @property
+    def is_possible(self) -> bool:
+        """Whether no side requires an office to have two codes or two levels, or to be none."""
+        return not any(
+            len({term.value for term in side if term.holds and term.kind == kind}) > 1
+            or PolicyCondition("any", "", False) in side
+            for side in (self.sender, self.recipient)
+            for kind in ("office", "level")
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,6 +129,9 @@ def evaluate_policy(
     """
     for rule in policy.rules:
         if rule.types and message not in rule.types:
+            continue
+        # The negation of a mistyped code is true of every office, and must not allow anything.
+        if rule.allows and not all(map(directory.get_code_holders, rule.list_codes())):
             continue
         if _matches_all(rule.sender, sender_id, directory, at) and _matches_all(
             rule.recipient, recipient_id, directory, at
@@ -199,14 +217,19 @@ def _matches_condition(
         case "level":
             return office is not None and office.level.value == term.value
         case _:
-            # A former code still counts, or else a province could escape a rule with a new one.
-            holder = find_code_holder(directory.get_code_holders(term.value), to_micros(at))
-            named = directory.get_office(holder.office_id, at) if holder else None
-            if named is None or named.state == OfficeState.CLOSED:
+            if (named := find_named_office(directory, term.value, at)) is None:
                 return False
             if term.kind == "office":
                 return office_id == named.office_id
             return named.office_id in list_with_ancestors(office_id, directory, at)
+
+
+def find_named_office(directory: Directory, code: str, at: datetime) -> Office | None:
+    """Return the office that a code in a rule stands for, unless it is closed."""
+    # A former code still counts, or else a province could escape a rule with a new one.
+    holder = find_code_holder(directory.get_code_holders(code), to_micros(at))
+    named = directory.get_office(holder.office_id, at) if holder else None
+    return named if named and named.state != OfficeState.CLOSED else None
 
 
 def _parse_rule(number: int, line: str) -> PolicyRule:

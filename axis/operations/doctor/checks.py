@@ -411,7 +411,7 @@ ALL_CHECKS: Final = (
         is_watched=False,  # it lists alarms that the scheduler has already raised
     ),
     HealthCheck(
-        name="settings",
+        name="lists",
         look=services.check_list_settings,
         en="each entry of a list setting names something that exists",
         vi="mọi mục trong các tham số dạng danh sách đều hợp lệ",

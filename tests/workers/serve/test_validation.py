@@ -81,12 +81,10 @@ def test_unit_exits_with_the_status_that_is_not_retried(tmp_path: Path, command:
     assert "settings.invalid" in done.stderr
 
 
-def test_absent_servers_and_invalid_recipients_pass(tmp_path: Path) -> None:
+def test_absent_servers_pass(tmp_path: Path) -> None:
     text = f"""
         database.url = "postgresql://axis@127.0.0.1:{REFUSING}/axis"
         amqp.url = "amqp://127.0.0.1:{REFUSING}/"
         gateway.limits_store = "redis://127.0.0.1:{REFUSING}"
-        alerts.webhooks = ["http://127.0.0.1:{REFUSING}/"]
-        alerts.mail_to = ["nobody"]
     """
     assert run(tmp_path, text, "init --check").exit_code == 0
