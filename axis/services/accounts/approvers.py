@@ -109,11 +109,12 @@ def has_server_administrator(connection: sa.Connection) -> bool:
 
 def can_act_on_server(name: str) -> bool:
     """Return whether a person can run ``axis`` with the operating system account of a name."""
-    if not _is_packaged():
-        return has_os_account(name)
-    groups = {os_groups.ADMIN_GROUP, "root", *os_groups.SUDO_GROUPS}
     entry = os_groups.find_os_account(name)
-    return bool(entry and has_login_shell(entry) and groups & os_groups.list_os_groups(name).keys())
+    if entry and name != "root" and not has_login_shell(entry):
+        return False
+    groups = {os_groups.ADMIN_GROUP, "root", *os_groups.SUDO_GROUPS}
+    is_permitted = not _is_packaged() or groups & os_groups.list_os_groups(name).keys()
+    return has_os_account(name) and bool(is_permitted)
 
 
 def _is_packaged() -> bool:
@@ -165,7 +166,9 @@ def require_remaining_administrator(connection: sa.Connection, name: str) -> Ite
 
     lock_directory(connection)  # two administrators must not remove each other at the same time
     lists = (list_server_administrators, list_national_administrators)
-    remaining = next((each for each in lists if each(connection)), None)
+    remaining = next(filter(lambda each: each(connection), lists), lists[0])
+    before = set(remaining(connection))
     yield
-    if remaining and not remaining(connection):
+    # A name that was not counted before, and that this machine lacks, may be a typing mistake.
+    if before and not any(key in before or has_os_account(key) for key in remaining(connection)):
         raise AxisError("admin.last", account=name)

@@ -196,7 +196,7 @@ def guard_command(
         AxisError: ``admin.not-permitted`` or ``admin.approval-needed``; nothing was changed.
     """
     if is_way_back(engine, command):  # nobody may be left who could approve it
-        rules = ()
+        command, rules = replace(command, arguments={**command.arguments, "way_back": True}), ()
     with note_failure(engine):
         yield from _guard_command(engine, sealer, command, select_rules(command.command, rules))
 

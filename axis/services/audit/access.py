@@ -57,7 +57,7 @@ def authorize_auditor(
     if settings.people and who not in settings.people:
         raise AxisError("audit.not-an-auditor", who=who, due="[audit] people")
     if not settings.role:
-        account = find_account(connection, who) if is_console else None
+        account = find_account(connection, who) if is_console and not settings.people else None
         is_auditor = account is not None and account.kind == "auditor" and not account.removed_at
         if not (settings.people or is_auditor):
             invocation = AdminCommand(

@@ -13,7 +13,7 @@ from axis.trust.actions import credentials, directory, documents, installation
 from axis.trust.actions.values import Action
 
 #: These change nothing that others see, and show no documents. They read figures, offices and
-#: settings, write the caller's own files, or run a process.
+#: settings, write the caller's own files, run a process, or do what the processes do anyway.
 _UNRECORDED: Final = """
 completion, demo, doctor, init, metrics, reach, ready, setup,
 clock, courier, gateway, hub, notary, peer run, portal, relay, serve,

@@ -98,6 +98,18 @@ def test_the_last_administrator_on_the_server_stays_although_the_console_has_one
         assert run.refusal("hoa", "admin", *words).code == "admin.last"
 
 
+@pytest.mark.parametrize("other", ["nobody", "mistyped"])  # without a shell, and without an account
+def test_an_account_that_nobody_can_use_does_not_replace_the_last_administrator(
+    run, monkeypatch, other
+):
+    known = ("hoa", "nam", "nobody")
+    monkeypatch.setattr("axis.services.accounts.approvers.has_os_account", known.__contains__)
+    run.done("hoa", *REMOVE)
+    run.done("hoa", "admin", "add", other, "--all")
+    for words in (("remove", "hoa", "--yes"), ("role", "hoa", "keeper")):
+        assert run.refusal("hoa", "admin", *words).code == "admin.last"
+
+
 def test_root_has_a_way_back_only_while_the_server_has_no_administrator(run, monkeypatch):
     require_approval(run)
     appoint = ("admin", "add", "lan", "--all", "--why", "QĐ 9")
@@ -109,6 +121,7 @@ def test_root_has_a_way_back_only_while_the_server_has_no_administrator(run, mon
     assert run.refusal("lan", *appoint).code == "admin.not-permitted"
     run.done("root", *appoint)
     assert [(a.who, a.why) for a in run.acts()[:1]] == [("root", "QĐ 9")]
+    assert run.acts()[0].arguments["way_back"] is True
     assert run.refusal("root", "admin", "add", "root", "--all").code == "admin.not-permitted"
 
 
