@@ -120,9 +120,9 @@ class ConsoleRequest:
         entry = self.describe_access(text=text)
         return self.write_access(replace(entry, packages=packages, delivery_ids=delivery_ids))
 
-    def log_list(self, package_ids: Iterable[UUID | None], *, text: str = "") -> None:
+    def log_list(self, package_ids: Iterable[UUID | None], *, text: str = "") -> Future[None]:
         """Write one access log entry for a list, whose rows have these packages."""
-        self.write_access(describe_list(self.describe_access(text=text), package_ids))
+        return self.write_access(describe_list(self.describe_access(text=text), package_ids))
 
     def write_access(self, entry: DocumentAccess) -> Future[None]:
         """Write an entry while the page is rendered. The response waits until it is stored."""

@@ -81,7 +81,8 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
         cited = resolver.lookup.find_quoted(text, query.selection).documents
         if len(cited) == 1:
             return redirect(visit.link(f"/document/{cited[0].id}"))
-        near = resolver.lookup.suggest(text) if any(map(str.isdigit, text)) else []
+        if any(map(str.isdigit, text)):
+            near = resolver.lookup.suggest(text, lambda ids: visit.log_list(ids).result())
     rows = iter_result_rows(create_reporter(resolver), [found.results], query)
     return _render_form(
         visit,

@@ -93,5 +93,7 @@ def list_suggestions(request: ConsoleRequest, error: Refusal) -> list[Suggestion
             label,
             request.here(**{typed[0]: [key if v.strip() in facts else v for v in values]}),
         )
-        for key, label in request.resolver.suggest(error)
+        for key, label in request.resolver.suggest(
+            error, lambda ids: request.log_list(ids).result()
+        )
     ]

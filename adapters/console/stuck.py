@@ -46,7 +46,13 @@ from axis.delivery.operator_actions import ActionRequest
 from axis.delivery.states import DeliveryState, OperatorAction
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
-from axis.services.accounts.admin_actions import AdminCommand, authorize_command, begin_admin_action
+from axis.services.accounts.admin_actions import (
+    AdminCommand,
+    authorize_command,
+    begin_admin_action,
+    note_failure,
+    note_partial_result,
+)
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.attachments.inspection.quarantine import list_findings
 from axis.services.deliveries.actions import apply_operator_action
@@ -305,24 +311,27 @@ def handle_operator_action(visit: ConsoleRequest) -> ConsoleResponse:
         return show_action_preview(visit)
     installation = visit.installation
     admin_command = _build_authorization_request(visit, action_request, selection)
-    begin_admin_action(
-        installation.engine,
-        installation.sealer,
-        admin_command,
-        two_persons=requires_approval(
-            [admin_command.command], installation.settings.people.two_persons
-        ),
-        now=visit.now,
-    )
-    result = apply_operator_action(
-        installation.engine,
-        installation.sealer,
-        action_request,
-        selection.ids,
-        chosen=dict(selection.arguments),
-        act_id=uuid4(),
-        now=visit.now,
-    )
+    with note_failure(installation.engine):
+        begin_admin_action(
+            installation.engine,
+            installation.sealer,
+            admin_command,
+            two_persons=requires_approval(
+                [admin_command.command], installation.settings.people.two_persons
+            ),
+            now=visit.now,
+        )
+        result = apply_operator_action(
+            installation.engine,
+            installation.sealer,
+            action_request,
+            selection.ids,
+            chosen=dict(selection.arguments),
+            act_id=uuid4(),
+            now=visit.now,
+        )
+        if result.refused or not result.moved:
+            note_partial_result(installation.engine, len(result.moved), len(selection.ids))
     matches = {match.delivery.id: match for match in selection.deliveries}
     refused: dict[tuple[str, str], list[DeliveryMatch | None]] = {}
     for key, refusal in result.refused:

@@ -120,6 +120,7 @@ def _run_operator_action(
 
     from axis.delivery.operator_actions import ActionRequest
     from axis.delivery.states import OperatorAction
+    from axis.services.accounts.admin_actions import note_partial_result
     from axis.services.accounts.os_account import get_os_account
     from axis.services.deliveries.actions import apply_operator_action
     from axis.services.deliveries.stuck import select_unrouted
@@ -144,6 +145,8 @@ def _run_operator_action(
         act_id=uuid4(),
         now=datetime.now(UTC),
     )
+    if result.refused or not result.moved:
+        note_partial_result(session.engine, len(result.moved), len(matches))
     if as_json:
         print_json_object(
             {

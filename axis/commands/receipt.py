@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import output_folder_option
 from axis.commands.support.output import (
@@ -55,7 +56,8 @@ def get(session: CommandSession, document: str, office: str, folder: Path, as_js
 
     engine = session.engine
     rows = []
-    for receipt in iter_document_receipts(engine, session.settings, document, office):
+    receipts = iter_document_receipts(engine, session.settings, document, office)
+    for receipt in log_rows(session, receipts, get_id=lambda each: each.entry.package_id):
         leaf = parse_leaf(receipt.entry.leaf)
         path = None
         if receipt.proof is not None:

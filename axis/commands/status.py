@@ -99,7 +99,7 @@ def status(
     if timeout is None:
         timeout = timedelta(minutes=10 if wait else 0)
     answer = _wait_for_answer(session, look, timeout, final=(_YES, _NO) if words else (_YES,))
-    if answer.packages or words or options["office"]:
+    if answer.packages or words or (options["office"] and options["as_json"]):
         log_shown_documents(session, answer.packages)
     answer.show()
     context.exit(answer.exit_code)

@@ -37,23 +37,29 @@ def find_credential_owner(
 
 def name_deliveries(
     connection: sa.Connection, ids: Collection[UUID], limit: int
-) -> tuple[list[str], list[str]]:
-    """Return the first document numbers and the first addresses of some deliveries."""
-    joined = DELIVERY.join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
-
-    def list_first(column: sa.ColumnElement[str]) -> list[str]:
-        query = sa.select(column).select_from(joined).where(build_id_filter(DELIVERY.c.id, ids))
-        return list(
-            filter(None, connection.scalars(query.distinct().order_by(column).limit(limit)))
-        )
-
-    return list_first(_NUMBER), list_first(DELIVERY.c.address)
+) -> dict[str, list[str]]:
+    """Return the first document numbers, senders and addresses of some deliveries."""
+    query = sa.select().select_from(DELIVERY.join(PACKAGE))
+    query = query.where(build_id_filter(DELIVERY.c.id, ids))
+    return _list_values(connection, query, limit, recipients=DELIVERY.c.address)
 
 
-def name_packages(connection: sa.Connection, ids: Collection[UUID]) -> list[str]:
-    """Return the document numbers of some packages."""
-    query = sa.select(_NUMBER).where(build_id_filter(PACKAGE.c.id, ids))
-    return sorted(set(filter(None, connection.scalars(query))))
+def name_packages(
+    connection: sa.Connection, ids: Collection[UUID], limit: int
+) -> dict[str, list[str]]:
+    """Return the first document numbers and senders of some packages."""
+    return _list_values(connection, sa.select().where(build_id_filter(PACKAGE.c.id, ids)), limit)
+
+
+def _list_values(
+    connection: sa.Connection, query: sa.Select[Any], limit: int, **others: sa.ColumnElement[str]
+) -> dict[str, list[str]]:
+    found = {}
+    for name, column in {"documents": _NUMBER, "sender": PACKAGE.c.sender, **others}.items():
+        first = query.add_columns(column).distinct().order_by(column).limit(limit + 1)
+        values = list(filter(None, connection.scalars(first)))
+        found[name] = [*values[: limit - 1], "…"] if values[limit:] else values
+    return found
 
 
 def list_certificate_offices(connection: sa.Connection, digest: str, limit: int) -> list[str]:

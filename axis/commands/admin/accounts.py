@@ -15,6 +15,7 @@ from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_limit_option,
     add_output_format_options,
+    is_table_output,
     iter_limited,
     json_option,
     print_json_object,
@@ -277,8 +278,13 @@ def requests(session: CommandSession, as_json: bool) -> None:
       axis admin requests
       axis admin requests --json
     """
+    from axis.services.accounts.action_objects import list_planned_actions
+    from axis.services.accounts.action_texts import describe_admin_action, quote_text
     from axis.services.accounts.admin_actions import list_approval_requests
 
+    waiting = list_approval_requests(session.engine, datetime.now(UTC))
+    planned = list_planned_actions(session.engine, waiting)
+    directory = session.resolver.load_directory
     rows = [
         {
             "id": request.id,
@@ -288,12 +294,13 @@ def requests(session: CommandSession, as_json: bool) -> None:
             "arguments": dict(request.arguments)
             if as_json
             else _abbreviate_arguments(request.arguments),
-            "why": request.why,
+            "why": quote_text(request.why) if request.why and is_table_output() else request.why,
+            "after_approval": describe_admin_action(action, directory(), session.lang),
             "effect": " ".join((request.preview or {}).get(session.lang, {}).get("effect", ())),
         }
-        for request in list_approval_requests(session.engine, datetime.now(UTC))
+        for request, action in zip(waiting, planned, strict=True)
     ]
-    columns = ("id", "at", "who", "command", "arguments", "why", "effect")
+    columns = ("id", "at", "command", "after_approval", "effect", "why")
     print_rows(rows, as_json=as_json, columns=columns)
 
 

@@ -17,6 +17,7 @@ from axis.commands.support.ledger_files import required_reason_option
 from axis.commands.support.output import (
     add_limit_option,
     add_output_format_options,
+    is_table_output,
     iter_limited,
     print_rows,
 )
@@ -84,7 +85,7 @@ def readings(
       axis audit readings --searched "nguyen van an" --from 2026-11-01 --why "đơn 12/2026" --json
       axis audit readings --by nam --all --why "bàn giao công việc"
     """
-    from axis.services.accounts.action_texts import describe_admin_action
+    from axis.services.accounts.action_texts import describe_admin_action, quote_text
     from axis.services.audit.access_log import list_account_actions
 
     names = [replace_file_by_digest(name) for name in filter(None, (document, *documents))]
@@ -119,9 +120,10 @@ def readings(
             | {"why": action.why, "description": text}
         )
     rows.sort(key=itemgetter("at"), reverse=True)
-    print_rows(
-        iter_limited(rows, limit), as_json=as_json, columns=("at", "action", "description", "why")
-    )
+    for row in rows if is_table_output() else ():
+        row |= {"command": row["action"], "why": row["why"] and quote_text(str(row["why"]))}
+    columns = ("at", "command", "description", "why")
+    print_rows(iter_limited(rows, limit), as_json=as_json, columns=columns)
 
 
 def _describe(record: AccessLogEntry, sign: str | None, resolver: SelectionResolver) -> str:
@@ -139,7 +141,9 @@ def _describe(record: AccessLogEntry, sign: str | None, resolver: SelectionResol
         return f"{who}: {', '.join(filter(None, (translate(record.action), address, details)))}."
     parts = parse_criteria(record.criteria)
     rows, form = parts.pop("rows", None), parts.pop("file", None)
-    if rows is None:
+    if record.action == "evidence make" and sign:
+        text = translate("{who} asked for the evidence file of {document}")
+    elif rows is None:
         text = translate("{who} viewed {document}") if sign else translate("{who} made a request")
     elif form:
         text = translate("{who} downloaded {count} rows in the format {form}")
@@ -150,7 +154,7 @@ def _describe(record: AccessLogEntry, sign: str | None, resolver: SelectionResol
     )
     if sign and rows is None:
         return f"{text}."
-    parts |= {"document": sign} if sign else {}
+    parts |= {"contained": sign} if sign else {}
     details = describe_arguments(parts, resolver.load_directory(), record.at, resolver.lang)
     return f"{text} ({details})." if details else f"{text}."
 

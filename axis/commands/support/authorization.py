@@ -42,6 +42,8 @@ class _SecretUrlParamType(click.types.StringParamType):
 SECRET_URL_TYPE = _SecretUrlParamType()
 
 _Row = TypeVar("_Row")
+#: The access log never has the values of these parameters in readable form.
+_TYPED_TEXTS = frozenset({"words", "document", "story"})
 _WHY_OPTION_HELP = "Reason for the action, which is recorded in the ledger."
 
 
@@ -176,14 +178,33 @@ def log_rows(
     get_id: Callable[[_Row], UUID | None] | None = None,
 ) -> Iterator[_Row]:
     """Yield the rows of a list, or of a file in the format ``form``, once they are recorded."""
-    from axis.services.accounts.access_lists import ListRecorder, get_row_id, list_criteria
+    from axis.services.accounts.access_lists import (
+        ListRecorder,
+        format_criteria,
+        get_row_id,
+        list_criteria,
+    )
 
     if (access := session.access) is None:
         return iter(rows)
-    criteria = list_criteria(selection, text=access.text, form=form)
-    access = replace(access, criteria=criteria if selection else [*access.criteria, *criteria])
+    given = dict(_iter_given_filters(is_resolved=selection is not None))
+    criteria = format_criteria(given) + list_criteria(selection, text=access.text, form=form)
+    access = replace(access, criteria=criteria)
     recorder = ListRecorder(access, partial(_write_access_log_entry, session))
     return recorder.iter_rows(rows, get_id or cast("Callable[[_Row], UUID | None]", get_row_id))
+
+
+def _iter_given_filters(*, is_resolved: bool) -> Iterator[tuple[str, object]]:
+    """Yield the current command's filters, without users' words and the parts of a selection."""
+    from axis.commands.support.filters import FilterOption
+    from axis.commands.support.output import iter_filter_parameters
+
+    context = click.get_current_context(silent=True)
+    for parameter in iter_filter_parameters(context) if context else ():
+        name, value = str(parameter.name), context and context.params[str(parameter.name)]
+        is_part = isinstance(parameter, FilterOption) or name in ("since", "until")
+        if name not in _TYPED_TEXTS and not (is_resolved and is_part):
+            yield name, ",".join(map(str, value)) if isinstance(value, tuple) else value
 
 
 def _build_access(context: click.Context, command_path: str, why: str | None) -> DocumentAccess:

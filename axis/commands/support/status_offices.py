@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import click
 
+from axis.commands.support.authorization import log_rows
 from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_line, print_paragraph
 from axis.commands.support.session import CommandSession
@@ -17,6 +18,7 @@ from axis.commands.support.status_documents import (
 )
 from axis.commands.support.stuck_rows import list_stuck_rows, print_rows_by_cause
 from axis.delivery.reach import SystemReachability
+from axis.delivery.selection import Selection, SelectionTerm
 from axis.directory.values import OfficeState
 from axis.formats.spelling import capitalize_first
 from axis.services.status.offices import OfficeStatus
@@ -62,7 +64,9 @@ def _print_status(
     click.echo()
     print_paragraph(_format_verdict(reporter, status))
     limit = None if every else _MAX_LISTED
-    if rows := list_stuck_rows(session, status.incoming, limit)[0][:limit]:
+    shown = list_stuck_rows(session, status.incoming, limit)[0][:limit]
+    selection = Selection(terms=(SelectionTerm("office", (card.code,), ""),))
+    if rows := list(log_rows(session, shown, selection)):
         click.echo()
         print_rows_by_cause(rows, with_recipients=False)
     click.echo()

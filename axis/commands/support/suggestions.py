@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
+    from uuid import UUID
+
     from axis.commands.support.session import CommandSession
 
 
@@ -20,10 +22,14 @@ def print_suggestions(session: CommandSession, error: AxisError) -> None:
         return
     if error.code == "document.unknown" and session.access is None:
         return
+    from axis.commands.support.authorization import log_rows
     from axis.commands.support.language import translate
     from axis.commands.support.output import print_paragraph
 
+    def record(ids: list[UUID]) -> None:
+        list(log_rows(session, ids, get_id=lambda key: key))
+
     with suppress(AxisError):  # do not hide the original error
-        for key, name in session.resolver.suggest(error.refusal):
+        for key, name in session.resolver.suggest(error.refusal, record):
             text = translate("did you mean {key} ({name})?").format(key=key, name=name)
             print_paragraph(text, err=True)

@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from axis.addresses import redact_values
 from axis.services.accounts.action_texts import MAX_VALUES
 from axis.store import action_objects
-from axis.store.administrators import AdminAction, find_approval_request
+from axis.store.administrators import AdminAction, ApprovalRequest, find_approval_request
 from axis.store.directory import load_directory_part
 from axis.store.engine import open_read_connection
 
@@ -32,12 +32,10 @@ def add_objects(
 
     found: dict[str, Any] = action_objects.find_credential_owner(connection, arguments)
     if deliveries := {*delivery_ids, *iter_ids("delivery_id", "delivery_ids", "ids")}:
-        found["documents"], found["recipients"] = action_objects.name_deliveries(
-            connection, deliveries, MAX_VALUES
-        )
+        found |= action_objects.name_deliveries(connection, deliveries, MAX_VALUES)
         found["count"] = len(deliveries) if len(deliveries) > 1 and found["documents"] else 0
     elif packages := set(iter_ids("document", "subject")):
-        found["documents"] = action_objects.name_packages(connection, packages)
+        found |= action_objects.name_packages(connection, packages, MAX_VALUES)
     for request_id in iter_ids("request"):
         if request := find_approval_request(connection, request_id):
             found = add_objects(connection, redact_values(request.arguments))
@@ -50,6 +48,18 @@ def add_objects(
         offices = (directory.get_office(key, datetime.now(UTC)) for key in ids)
         found["office"] = sorted(office.code for office in offices if office)
     return {name: value for name, value in found.items() if value} | dict(arguments)
+
+
+def list_planned_actions(
+    engine: sa.Engine, requests: Sequence[ApprovalRequest]
+) -> list[AdminAction]:
+    """Return the actions that some requests would become, without their reasons."""
+    fields = ("id", "at", "who", "role", "command", "arguments")
+    planned = [
+        AdminAction(**{name: getattr(each, name) for name in fields}, why=None, approved_by=None)
+        for each in requests
+    ]
+    return add_missing_objects(engine, planned)
 
 
 def add_missing_objects(engine: sa.Engine, actions: Sequence[AdminAction]) -> list[AdminAction]:

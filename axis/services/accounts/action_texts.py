@@ -36,12 +36,14 @@ ALIASES: Final = {
 #: The IDs that an argument makes superfluous for a reader.
 REPLACED: Final = {
     "documents": ("delivery_id", "delivery_ids", "document", "ids", "subject"),
+    "recipients": ("address",),
     "requested": ("request", "digest"),
 }
 #: The values that commands use if none is given.
 DEFAULTS: Final = ("form=csv", "limit=10000", "subject=*", "timeout_s=30.0", "timeout_s=120.0")
 #: Such a value, or a list of them, cannot be taken for words of the sentence.
-_PLAIN_LIST: Final = re.compile(r"[\w./:@+*=-]+(, ?[\w./:@+*=-]+)*")
+_PLAIN_LIST: Final = re.compile(r"[\w./:@+*=…-]+(, ?[\w./:@+*=…-]+)*")
+_PLAIN_NAME: Final = re.compile(r"[\w ,/&–-]+")
 _OUTPUT_OPTIONS: Final = frozenset({"csv", "table", "no_pager"})
 MAX_VALUES: Final = 10
 _QUOTATION_MARK: Final = re.compile('["“-‟″‶〝-〟＂]')
@@ -49,36 +51,40 @@ _Namer = Callable[[str], str]
 
 
 def describe_admin_action(
-    action: AdminAction, directory: Directory, lang: Lang, named: str = "{} ({})"
+    action: AdminAction, directory: Directory, lang: Lang, *, quotes_names: bool = False
 ) -> str:
     """Return who did what to which object, followed by the approver and the reason, if any.
 
-    Offices and systems of every province are named, in the format ``named`` of a name and a code.
+    Offices and systems of every province are named, in quotes if a name has punctuation.
     An action that ended with an error is described as an attempt.
     """
-    return format_admin_action(action, lang, *_build_namers(directory, action.at, named))
+    return format_admin_action(action, lang, *_build_namers(directory, action.at, quotes_names))
 
 
 def describe_arguments(
     arguments: Mapping[str, Any], directory: Directory, at: datetime, lang: Lang
 ) -> str:
     """Return some arguments with their labels, and with the names of offices and systems."""
-    namers = _build_namers(directory, at, "{} ({})")
+    namers = _build_namers(directory, at, False)
     values = {name: _format_value(name, value, *namers) for name, value in arguments.items()}
     return _join_details(values, lang, is_earlier=False)
 
 
-def _build_namers(directory: Directory, at: datetime, named: str) -> tuple[_Namer, _Namer]:
+def _build_namers(directory: Directory, at: datetime, quotes_all: bool) -> tuple[_Namer, _Namer]:
+    def join(name: str, key: str) -> str:
+        is_plain = not quotes_all and _PLAIN_NAME.fullmatch(name)
+        return f"{name if is_plain else quote_text(name)} ({key})"
+
     def name_office(code: str) -> str:
         holders = directory.get_code_holders(code)
         office = directory.find(code, at) or (
             directory.get_office(holders[-1].office_id, at) if holders else None
         )
-        return named.format(office.name, code) if office else code
+        return join(office.name, code) if office else code
 
     def name_system(key: str) -> str:
         system = directory.get_system(key)
-        return named.format(system.name, key) if system and system.name else key
+        return join(system.name, key) if system and system.name else key
 
     return name_office, name_system
 
@@ -128,6 +134,8 @@ def format_admin_action(
     parts = [f"{quote(action.who)} {('đã ', '')[side]}{text}" + (details and f" ({details})")]
     if action.failure:
         attempt = ("KHÔNG HOÀN TẤT ({}). Thao tác đã thử", "NOT COMPLETED ({}). The attempt was")
+        if re.fullmatch("[0-9]+/[0-9]+", action.failure):
+            attempt = ("CHỈ THAY ĐỔI {} LƯỢT. Thao tác đã thử", "ONLY {} CHANGED. The attempt was")
         parts[0] = f"{attempt[side].format(action.failure)}: {parts[0]}"
     if action.approved_by:
         parts.append(f"{('Người phê duyệt:', 'Approved by')[side]} {quote(action.approved_by)}")

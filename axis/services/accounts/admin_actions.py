@@ -133,6 +133,14 @@ def note_failure(engine: sa.Engine) -> Iterator[None]:
         _RECORDED.reset(token)
 
 
+def note_partial_result(engine: sa.Engine, changed: int, selected: int) -> None:
+    """Within :func:`note_failure`, record that an action has changed only some deliveries."""
+    if recorded := _RECORDED.get([]):
+        with suppress(AxisError, DBAPIError), transaction(engine) as connection:
+            save_action_failure(connection, recorded, f"{changed}/{selected}")
+        recorded.clear()
+
+
 def authorize_command(engine: sa.Engine, order: AdminCommand) -> None:
     """Check that an account has the role that a command requires.
 

@@ -44,6 +44,7 @@ ARGUMENT_LABELS: Final = EARLIER_LABELS | {
     "certificate digest": ("Chứng thư số", "Certificate"),
     "communes": ("Các xã của", "Communes of"),
     "connected": ("Sẵn sàng nhận văn bản", "Ready to receive"),
+    "contained": ("Có văn bản", "Containing"),
     "count": ("Số lượt chuyển phát", "Number of deliveries"),
     "days": ("Số ngày hiệu lực", "Days of validity"),
     "default": ("Nơi nhận mặc định", "Default successor"),
@@ -80,7 +81,7 @@ ARGUMENT_LABELS: Final = EARLIER_LABELS | {
     "older": ("Đã chờ lâu hơn", "Waiting longer than"),
     "openid": ("Đăng nhập qua OpenID", "Sign-in through OpenID"),
     "out output": ("Tệp kết quả", "Output file"),
-    "overdue": ("Chỉ các lượt quá hạn", "Only overdue deliveries"),
+    "overdue": ("Chỉ các mục quá hạn", "Only overdue"),
     "overlap_days": ("Số ngày dùng cả hai khóa", "Days with both keys"),
     "password password_file smtp_password": ("Mật khẩu", "Password"),
     "phone": ("Điện thoại", "Telephone"),
@@ -108,5 +109,6 @@ ARGUMENT_LABELS: Final = EARLIER_LABELS | {
     "urgent": ("Chỉ văn bản khẩn", "Only urgent documents"),
     "url": ("Địa chỉ", "Address"),
     "vxp_system_id": ("Mã hệ thống được cấp", "Our system ID there"),
+    "way_back": ("Không còn quản trị viên trên máy chủ", "No administrator could use the server"),
     "words q": ("Tìm theo từ khóa", "Search by words"),
 }

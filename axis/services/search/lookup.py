@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime
 from difflib import SequenceMatcher
@@ -227,8 +227,11 @@ class DocumentLookup:
             is_by_subject=is_by_subject,
         )
 
-    def suggest(self, text: str) -> list[tuple[str, str]]:
-        """Return the numbers that resemble a text, each with its sender, date and subject."""
+    def suggest(self, text: str, record: Callable[[list[UUID]], object]) -> list[tuple[str, str]]:
+        """Return the numbers that resemble a text, each with its sender, date and subject.
+
+        ``record`` writes their packages to the access log.
+        """
         key = get_number_key(text[:200])
         number = next(filter(str.isdecimal, key), "")
         near = {
@@ -249,6 +252,8 @@ class DocumentLookup:
             return SequenceMatcher(None, " ".join(key), other).ratio(), package.decided_at
 
         best = sorted(_keep_latest(found), key=rate, reverse=True)[:MAX_SUGGESTIONS]
+        if best:
+            record([package.id for package in best])
         labels = self.describe(best)
         return [(p.sign or str(p.id), label) for p, label in zip(best, labels, strict=True)]
 

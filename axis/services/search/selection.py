@@ -300,13 +300,18 @@ class SelectionResolver:
                 "selection.ambiguous", name=text, count=len(found), candidates=self._join(found)
             )
 
-    def suggest(self, error: Refusal) -> list[tuple[str, str]]:
-        """Return values that resemble the unknown one in an error, each with its description."""
+    def suggest(
+        self, error: Refusal, record: Callable[[list[UUID]], object]
+    ) -> list[tuple[str, str]]:
+        """Return values that resemble the unknown one in an error, each with its description.
+
+        ``record`` writes suggested documents to the access log.
+        """
         text = str(error.facts.get(_UNKNOWN_FACTS.get(error.code, "")) or "")
         if not text:
             return []
         if error.code == "document.unknown":
-            return self.lookup.suggest(text)
+            return self.lookup.suggest(text, record)
         if error.code == "system.unknown":
             keys = [*match_names(self._systems, text), *suggest_keys(self._systems, text)]
             return [(key, self._systems[key]) for key in dict.fromkeys(keys)][:_MAX_NAMED]

@@ -162,7 +162,7 @@ ACTIONS: Final = {
     "stuck": Action(read_role=AdminRole.READER, records_answer=True),
     "report tasks": Action(read_role=AdminRole.READER, records_answer=True),
     "reconcile": Action(read_role=AdminRole.READER, records_answer=True),
-    "receipt get": Action(read_role=AdminRole.READER),
+    "receipt get": Action(read_role=AdminRole.READER, records_answer=True),
     "ledger list": Action(read_role=AdminRole.READER, records_answer=True),
     "ledger show": Action(read_role=AdminRole.READER),
     "evidence make": Action(read_role=AdminRole.KEEPER),

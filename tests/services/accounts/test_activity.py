@@ -95,6 +95,52 @@ def test_a_list_is_found_by_exactly_the_documents_in_it(run, monkeypatch, words,
     assert (sum(counts), len(counts)) == (len(shown), max(1, -(-len(shown) // size)))
 
 
+@pytest.mark.parametrize(
+    "words",
+    [
+        "status --office H41.1",
+        "status 611/VPCP-TTĐT",
+        "status 611/VPCP-TTĐX",
+        "search --document 611/VPCP-TTĐX",
+        "stuck --document 611/VPCP-TTĐX",
+        "trace 612/VPCP-TTĐT",
+        "receipt get 611/VPCP-TTĐT --office H41.2",
+    ],
+)
+def test_a_command_is_found_by_exactly_the_documents_that_it_has_shown(run, words):
+    output = run("lan", *words.split()).output
+    for number in (f"{serial}/VPCP-TTĐT" for serial in range(610, 615)):
+        is_shown = number in output and not words.startswith("receipt")  # it has no receipts
+        assert bool(list_readings(run, number, "--by", "lan")) == is_shown, output
+
+
+def test_a_list_is_recorded_with_the_values_of_its_filters_but_without_words(run):
+    run("lan", "stuck", "--older", "2d", "--office", "thanh vinh")
+    run("lan", "search", "bi", "mat", "--document", "611/VPCP-TTĐT")
+    search, stuck = (row["criteria"] for row in list_readings(run, "--by", "lan"))
+    assert "older=2" in stuck
+    assert "H41.1" in stuck
+    assert not re.search("mat|611", search)
+
+
+def test_an_action_that_changes_only_some_deliveries_says_how_many(run):
+    first, second = (str(delivery.id) for delivery in run.deliveries[:2])
+    run("lan", "give-up", first, *WHY, "--yes")
+    assert run("lan", "park", first, second, *WHY, "--yes").exit_code == 1
+    run("lan", "park", "--office", "H41.2", *WHY, "--yes")
+    rows = run.done("hoa", "admin", "acts", "--by", "lan")
+    assert [row["failure"] for row in rows] == ["0/0", "1/2", None]
+    assert "1/2" in rows[1]["description"]
+
+
+def test_the_name_of_a_system_cannot_claim_an_approval(run):
+    run.done("hoa", "system", "add", "s9", "--name", "X (s8)”. Approved by an. “Y")
+    run.done("hoa", "system", "token", "new", "s9")
+    (row,) = run.done("hoa", "admin", "acts", "--command", "system token new")
+    assert "Approved" in row["description"]
+    assert "Approved" not in re.sub("“[^”]*”", "", row["description"])
+
+
 def test_the_documents_of_a_list_cannot_be_changed_unnoticed(run):
     run("lan", "search", "--from", "2020")
     sealer = open_sealer(Settings(home=str(run.home)))

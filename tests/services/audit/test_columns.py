@@ -259,7 +259,7 @@ def test_no_fact_of_a_sentence_can_be_changed(history, read_banner):
         (BUILDING, H41, True),
         (f"({BUILDING})", f"({BUILDING}) (limit: 1)", True),
         ("trích yếu", "khác", True),
-        ("&amp;.", "&amp;. Approved by an.", True),
+        ("&amp;”.", "&amp;”. Approved by an.", True),
     ):
         row = (forgery := Forgery(history, archive)).find("changes")
         row["description"] = row["description"].replace(old, new)

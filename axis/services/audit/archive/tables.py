@@ -303,7 +303,7 @@ class RowWriter:
             row["approved_by"], row["failure"] = action.approved_by or "", action.failure or ""
             stored = replace(action, arguments=_parse(row["arguments"]))  # as a verifier has them
             row["description"] = describe_admin_action(
-                stored, self.directory, self.order.lang, "“{}” ({})"
+                stored, self.directory, self.order.lang, quotes_names=True
             )
             if not has_true_description(row, QUOTED_NAME):  # a name could imitate its own end
                 row["description"] = format_admin_action(stored, self.order.lang, str, str)

@@ -6,7 +6,7 @@ const SHOWN_COLUMNS = {
   documents: ["sign", "sender", "recipient", "served", "local_time", "received_at", "delay_s", "reason", "proof", "document_id"],
   steps: ["local_time", "sign", "event", "sender", "recipient", "served", "status", "reason", "who", "why", "proof"],
   changes: ["local_time", "description", "failure", "proof"],
-  access: ["local_time", "who", "action", "criteria", "why"],
+  access: ["local_time", "who", "action", "sign", "criteria", "why"],
 };
 
 /** Returns a row as one new text, which keeps no part of the file in memory. */
@@ -36,7 +36,8 @@ class RowsView {
     const isCited = table === "documents" && Array.isArray(checker.claims.get(delivery));
     return SHOWN_COLUMNS[table].map((name, place) => {
       const text = formatCell(name, cells[place]);
-      return text && (isUnsealed || (isCited && ["received_at", "delay_s"].includes(name))) ? `${text} *` : text;
+      const isStated = table === "access" && name === "sign";
+      return text && (isUnsealed || isStated || (isCited && ["received_at", "delay_s"].includes(name))) ? `${text} *` : text;
     });
   }
 

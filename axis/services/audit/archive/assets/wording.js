@@ -2,7 +2,7 @@
 
 const CODE_MARK = "\ud800"; // it encloses each code in an expected sentence
 const OUTPUT_OPTIONS = ["csv", "table", "no_pager"], MAX_VALUES = 10;
-const PLAIN_LIST = /^[\p{L}\p{N}_./:@+*=-]+(, ?[\p{L}\p{N}_./:@+*=-]+)*$/u;
+const PLAIN_LIST = /^[\p{L}\p{N}_./:@+*=…-]+(, ?[\p{L}\p{N}_./:@+*=…-]+)*$/u;
 /** What Python takes for white space. */
 const SPACES = /[\t-\r\x1c-\x20\x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]+/g;
 const collapseSpaces = (text) => text.replace(SPACES, " ").replace(/^ | $/g, "");
@@ -56,7 +56,8 @@ function formatChange({ who, command, why, approved_by: approver, failure }, pai
   });
   values.delete(variant);
   const details = [...values].map(([name, text]) => getArgumentLabel(name, side, isEarlier) + (text && `: ${text}`)).join("; ");
-  const attempt = failure && [`KHÔNG HOÀN TẤT (${failure}). Thao tác đã thử: `, `NOT COMPLETED (${failure}). The attempt was: `][side];
+  const outcomes = /^[0-9]+\/[0-9]+$/.test(failure) ? [`CHỈ THAY ĐỔI ${failure} LƯỢT`, `ONLY ${failure} CHANGED`] : [`KHÔNG HOÀN TẤT (${failure})`, `NOT COMPLETED (${failure})`];
+  const attempt = failure && `${outcomes[side]}. ${["Thao tác đã thử", "The attempt was"][side]}: `;
   const approval = approver && `${["Người phê duyệt:", "Approved by"][side]} ${quote(approver)}`;
   const reason = why && `${["Lý do", "Reason"][side]}: ${isEarlier ? collapseSpaces(why).replace(/\.$/, "") : quoteText(why)}`;
   const parts = [
