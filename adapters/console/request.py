@@ -25,7 +25,7 @@ from axis.delivery.visibility import DocumentAccess
 from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError, Lang
 from axis.formats.days import parse_typed_date
-from axis.services.accounts.access_lists import describe_list, list_criteria
+from axis.services.accounts.access_lists import describe_list, format_criteria, list_criteria
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import ConsoleUser
@@ -104,7 +104,8 @@ class ConsoleRequest:
 
     def describe_access(self, *, text: str = "", form: str = "") -> DocumentAccess:
         """Return the access log entry of this request, without the documents of its answer."""
-        criteria = list_criteria(self.selection, text=text, form=form)
+        criteria = format_criteria({"older": self.text("older")})
+        criteria += list_criteria(self.selection, text=text, form=form)
         text = text or " ".join(self.texts("document", most=255)) or self.text("package")
         return DocumentAccess(
             who=self.person.name,

@@ -17,7 +17,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.addresses import redact_refused_address
-from axis.delivery.admission.policy import find_named_office, parse_policy
+from axis.delivery.admission.policy import PolicyRule, find_named_office, parse_policy
 from axis.errors import AxisError
 from axis.ledger.note import parse_verifier_key
 from axis.operations.alerts.targets import is_mail_entry, iter_setting_problems
@@ -77,7 +77,7 @@ def iter_entry_problems(settings: Settings, engine: sa.Engine) -> Iterator[AxisE
         "[gateway] proxies": (settings.gateway.proxies, _parse_network, "127.0.0.1"),
         "[policy] rules": (
             settings.policy.rules,
-            _is_possible_rule,
+            _is_effective_rule,
             "deny any from office=A to any",
         ),
         "[[reports.schedule]] mail_to": (recipients, is_mail_entry, "NAME@DOMAIN"),
@@ -101,7 +101,9 @@ def iter_entry_problems(settings: Settings, engine: sa.Engine) -> Iterator[AxisE
 
 def _list_stored_names(settings: Settings) -> list[tuple[str, Sequence[str], _NameSource]]:
     """Return the entries that name something in the database, with the source of those names."""
-    portal, rules = settings.portal, parse_policy(settings.policy.rules).rules
+    portal, rules = settings.portal, list[PolicyRule]()
+    with suppress(AxisError):  # a syntax error is reported already
+        rules += parse_policy(settings.policy.rules).rules
     served = [name for entry in portal.services for name in entry.split()[2:] if name != "*"]
     targets = [route.partition("=")[2] for route in portal.routes if "=" in route]
     codes = [code for rule in rules for code in rule.list_codes()]
@@ -158,5 +160,5 @@ def _require_known(key: str, entries: Iterable[str], known: Collection[str]) -> 
             )
 
 
-def _is_possible_rule(text: str) -> bool:
-    return parse_policy([text]).rules[0].is_possible
+def _is_effective_rule(text: str) -> bool:
+    return parse_policy([text]).rules[0].is_effective

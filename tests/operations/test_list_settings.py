@@ -110,6 +110,10 @@ def test_a_rule_that_cannot_mean_what_it_says_is_reported_and_allows_nothing(che
     assert json.loads(done.stdout)["allowed"] is False
 
 
+def test_a_mistyped_rule_is_not_taken_for_the_reason_of_another(check):
+    assert check("policy.rules", f"{RULE}\ndeny any form office={H41} to any").exit_code == 1
+
+
 def test_a_rule_about_a_closed_office_is_reported(check):
     rules = [f"deny any from any to office={H14}"]
     assert check("policy.rules", rules).exit_code == 0

@@ -141,7 +141,7 @@ def _describe(record: AccessLogEntry, sign: str | None, resolver: SelectionResol
         return f"{who}: {', '.join(filter(None, (translate(record.action), address, details)))}."
     parts = parse_criteria(record.criteria)
     rows, form = parts.pop("rows", None), parts.pop("file", None)
-    if record.action == "evidence make" and sign:
+    if record.action == "evidence make" and sign and rows is None:
         text = translate("{who} asked for the evidence file of {document}")
     elif rows is None:
         text = translate("{who} viewed {document}") if sign else translate("{who} made a request")

@@ -8,6 +8,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from copy import copy
 from dataclasses import replace
+from datetime import timedelta
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -188,7 +189,8 @@ def log_rows(
     if (access := session.access) is None:
         return iter(rows)
     given = dict(_iter_given_filters(is_resolved=selection is not None))
-    criteria = format_criteria(given) + list_criteria(selection, text=access.text, form=form)
+    words = access.text if "words" in access.criteria else ""
+    criteria = format_criteria(given) + list_criteria(selection, text=words, form=form)
     access = replace(access, criteria=criteria)
     recorder = ListRecorder(access, partial(_write_access_log_entry, session))
     return recorder.iter_rows(rows, get_id or cast("Callable[[_Row], UUID | None]", get_row_id))
@@ -204,6 +206,7 @@ def _iter_given_filters(*, is_resolved: bool) -> Iterator[tuple[str, object]]:
         name, value = str(parameter.name), context and context.params[str(parameter.name)]
         is_part = isinstance(parameter, FilterOption) or name in ("since", "until")
         if name not in _TYPED_TEXTS and not (is_resolved and is_part):
+            value = f"{value / timedelta(hours=1):g}h" if isinstance(value, timedelta) else value
             yield name, ",".join(map(str, value)) if isinstance(value, tuple) else value
 
 

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from itertools import islice
@@ -57,6 +57,9 @@ class PolicyCondition:
     holds: bool  #: False: the term is negated
 
 
+_ANY: Final = PolicyCondition("any", "", holds=True)
+
+
 @dataclass(frozen=True, slots=True)
 class PolicyRule:
     """A rule of the sending policy that allows or denies matching messages."""
@@ -74,11 +77,11 @@ class PolicyRule:
         return [term.value for term in terms if term.kind in ("office", "under")]
 
     @property
-    def is_possible(self) -> bool:
-        """Whether no side requires an office to have two codes or two levels, or to be none."""
-        return not any(
+    def is_effective(self) -> bool:
+        """Whether no side contradicts itself, and the reason hides no further, mistyped rule."""
+        return not re.search(r"(office|under|level)=|\bto any\b", self.reason) and not any(
             len({term.value for term in side if term.holds and term.kind == kind}) > 1
-            or PolicyCondition("any", "", False) in side
+            or any(replace(term, holds=False) in side for term in (*side, _ANY) if term.holds)
             for side in (self.sender, self.recipient)
             for kind in ("office", "level")
         )

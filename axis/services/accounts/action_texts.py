@@ -43,7 +43,7 @@ REPLACED: Final = {
 DEFAULTS: Final = ("form=csv", "limit=10000", "subject=*", "timeout_s=30.0", "timeout_s=120.0")
 #: Such a value, or a list of them, cannot be taken for words of the sentence.
 _PLAIN_LIST: Final = re.compile(r"[\w./:@+*=…-]+(, ?[\w./:@+*=…-]+)*")
-_PLAIN_NAME: Final = re.compile(r"[\w ,/&–-]+")
+_PLAIN_NAME: Final = re.compile(r"[\w /&–-]+")
 _OUTPUT_OPTIONS: Final = frozenset({"csv", "table", "no_pager"})
 MAX_VALUES: Final = 10
 _QUOTATION_MARK: Final = re.compile('["“-‟″‶〝-〟＂]')
@@ -135,7 +135,10 @@ def format_admin_action(
     if action.failure:
         attempt = ("KHÔNG HOÀN TẤT ({}). Thao tác đã thử", "NOT COMPLETED ({}). The attempt was")
         if re.fullmatch("[0-9]+/[0-9]+", action.failure):
-            attempt = ("CHỈ THAY ĐỔI {} LƯỢT. Thao tác đã thử", "ONLY {} CHANGED. The attempt was")
+            attempt = (
+                "SỐ LƯỢT ĐÃ THAY ĐỔI: {}. Thao tác",
+                "DELIVERIES CHANGED: {}. The command was",
+            )
         parts[0] = f"{attempt[side].format(action.failure)}: {parts[0]}"
     if action.approved_by:
         parts.append(f"{('Người phê duyệt:', 'Approved by')[side]} {quote(action.approved_by)}")

@@ -118,7 +118,7 @@ def test_a_list_is_recorded_with_the_values_of_its_filters_but_without_words(run
     run("lan", "stuck", "--older", "2d", "--office", "thanh vinh")
     run("lan", "search", "bi", "mat", "--document", "611/VPCP-TTĐT")
     search, stuck = (row["criteria"] for row in list_readings(run, "--by", "lan"))
-    assert "older=2" in stuck
+    assert "older=48h" in stuck
     assert "H41.1" in stuck
     assert not re.search("mat|611", search)
 

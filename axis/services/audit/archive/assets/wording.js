@@ -56,8 +56,9 @@ function formatChange({ who, command, why, approved_by: approver, failure }, pai
   });
   values.delete(variant);
   const details = [...values].map(([name, text]) => getArgumentLabel(name, side, isEarlier) + (text && `: ${text}`)).join("; ");
-  const outcomes = /^[0-9]+\/[0-9]+$/.test(failure) ? [`CHỈ THAY ĐỔI ${failure} LƯỢT`, `ONLY ${failure} CHANGED`] : [`KHÔNG HOÀN TẤT (${failure})`, `NOT COMPLETED (${failure})`];
-  const attempt = failure && `${outcomes[side]}. ${["Thao tác đã thử", "The attempt was"][side]}: `;
+  const attempt = failure && (/^[0-9]+\/[0-9]+$/.test(failure)
+    ? [`SỐ LƯỢT ĐÃ THAY ĐỔI: ${failure}. Thao tác: `, `DELIVERIES CHANGED: ${failure}. The command was: `]
+    : [`KHÔNG HOÀN TẤT (${failure}). Thao tác đã thử: `, `NOT COMPLETED (${failure}). The attempt was: `])[side];
   const approval = approver && `${["Người phê duyệt:", "Approved by"][side]} ${quote(approver)}`;
   const reason = why && `${["Lý do", "Reason"][side]}: ${isEarlier ? collapseSpaces(why).replace(/\.$/, "") : quoteText(why)}`;
   const parts = [
