@@ -164,7 +164,7 @@ def build_history(folder: Path) -> History:
                 }
                 history.act()
             look = DocumentAccess(
-                who="lan", action="trace", text=f"{number}/VPCP-TTĐT", why=SUBJECT
+                who="lan", action="trace", names=[f"{number}/VPCP-TTĐT"], why=SUBJECT
             )
             record_access(world.engine, axis.sealer, look, now=world.now)
             record_daily_digests(world.engine, axis.sealer, now=world.now)

@@ -314,7 +314,7 @@ def test_an_office_has_its_letters_under_every_code_and_spelling(history):
     assert history.run("trace", delivery.id).exit_code == 0
     archive = history.export("p.zip", "--document", delivery.id)
     assert [row["command"] for row in read_table(archive, "changes")] == ["park"]
-    assert [row["action"] for row in read_table(archive, "access")] == ["trace", "audit export"]
+    assert [row["action"] for row in read_table(archive, "access")] == ["trace"]
     assert verify(history, archive).exit_code == 0
     delivered = read_table(
         history.export("s.zip", "--state", "delivered", "--state", "redirected"), "steps"
@@ -355,7 +355,8 @@ def test_each_question_of_an_auditor_is_answered_by_one_command(history):
         "admin", "acts", "--command", "admin", "--from", "this month", "--until", "this month"
     )
     assert all(word in change["description"] for word in ("keeper", WHY[1]))
-    assert [row["who"] for row in ask("audit", "readings", "7/vpcp-ttdt", *WHY)] == ["lan"]
+    readings = ask("audit", "readings", "7/vpcp-ttdt", *WHY)
+    assert sorted(row["action"] for row in readings) == ["audit export", "audit export", "trace"]
     assert (
         history.run(
             "evidence", "make", "7/vpcp-ttdt", "-o", history.folder / "7.zip", *WHY
