@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cache
 from typing import Final, NamedTuple
 
 from adapters.console.labels import get_page_label, get_priority_label
@@ -22,6 +22,7 @@ from adapters.web.response import ConsoleResponse, build_download_response
 from axis.bilingual import untranslated
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.values import Delivery
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
@@ -51,6 +52,8 @@ from axis.trust.attachments import describe_signature, describe_status
 
 #: Maximum number of addressees listed for a circular. The others are counted and shown on request.
 MAX_ADDRESSEES_SHOWN: Final = 50
+#: Of a circular's addressees in the same state, only this many are loaded.
+_SAMPLE_SIZE: Final = MAX_DETAILED_RECEIVERS
 #: Maximum number of history lines shown. A circular has thousands.
 MAX_HISTORY_LINES: Final = 300
 #: Maximum number of addressees that are named in one sentence.
@@ -111,8 +114,7 @@ class PackageSection:
     addressees: Sequence[AddresseeRow]
     hidden: int  #: number of addressees that are not shown
     lines: Sequence[TimelineEvent]
-    hidden_lines: int
-    confirmed: int
+    hides_lines: bool
     manageable: int  #: number of pending deliveries that the user may act on
     lateness: DeliveryLateness | None
 
@@ -126,8 +128,19 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
     name = make_office_lookup_by_code(get_current_directory(visit), visit.now)
     unrouted = resolver.find_unrouted(package_id)
     reports = reporter.report_unrouted(unrouted) if unrouted else []
+    wanted = visit.text("to", most=64)
+    words = fold_diacritics(wanted)
+
+    @cache
+    def is_wanted(address: str) -> bool:
+        return wanted in address or words in fold_diacritics(name(address).name)
+
+    sampler = reporter.create_sampler(_SAMPLE_SIZE, scope)
+    sampler = replace(sampler, is_wanted=is_wanted if wanted else None)
     try:
-        history = load_document_history(engine, str(package_id))
+        history = load_document_history(
+            engine, str(package_id), sampler=None if show_all else sampler
+        )
         if scope and all(package.id != package_id for package in history.packages):
             raise AxisError("document.unknown", name=str(package_id))  # the id of a delivery
         if scope:
@@ -147,7 +160,6 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
     visit.log_access(*history.packages, *(each.package for each in refusals))
     why = explain_unconfirmed_deliveries(engine, history.deliveries, now=visit.now, lang=visit.lang)
     signed, cosigned = get_latest_signature_status(engine)
-    wanted = visit.text("to", most=64)
 
     def addressee(delivery: Delivery) -> AddresseeRow:
         return AddresseeRow(
@@ -169,12 +181,9 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
     )
     sections = []
     for chapter in timelines:
-        chosen = [
-            delivery
-            for delivery in chapter.deliveries
-            if wanted in delivery.address
-            or fold_diacritics(wanted) in fold_diacritics(name(delivery.address).name)
-        ]
+        is_report = chapter.package.status_code not in (None, *SENDER_STATUSES)
+        count_of = (lambda _: 1) if is_report else history.get_count
+        chosen = [delivery for delivery in chapter.deliveries if is_wanted(delivery.address)]
         chosen.sort(
             key=lambda delivery: (_STATE_SORT_ORDER.index(delivery.state), delivery.position)
         )
@@ -184,7 +193,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         lines = _select_history_lines(
             chapter, shown, complete=show_all or len(chapter.lines) <= MAX_HISTORY_LINES
         )
-        counts = Counter(delivery.state for delivery in chapter.deliveries)
+        hidden = sum(map(count_of, chosen)) - len(shown)
         pending = [
             delivery for delivery in chapter.deliveries if delivery.state not in FINAL_STATES
         ]
@@ -192,16 +201,21 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             PackageSection(
                 chapter=chapter,
                 sender=name(chapter.package.sender) if chapter.package.sender else None,
-                counts=count_state_names(chapter.deliveries, _STATE_SORT_ORDER, visit.lang),
-                addressees=addressees,
-                hidden=len(chosen) - len(shown),
-                lines=lines,
-                hidden_lines=len(chapter.lines) - len(lines),
-                confirmed=counts[DeliveryState.CONFIRMED],
-                manageable=sum(
-                    visit.scope is None or delivery.office_id in visit.scope for delivery in pending
+                counts=count_state_names(
+                    chapter.deliveries, _STATE_SORT_ORDER, visit.lang, count_of
                 ),
-                lateness=compute_lateness(pending, visit.installation.settings, now=visit.now),
+                addressees=addressees,
+                hidden=hidden,
+                lines=lines,
+                hides_lines=bool(hidden) or len(lines) < len(chapter.lines),
+                manageable=sum(
+                    count_of(delivery)
+                    for delivery in pending
+                    if visit.scope is None or delivery.office_id in visit.scope
+                ),
+                lateness=compute_lateness(
+                    pending, visit.installation.settings, now=visit.now, count_of=count_of
+                ),
             )
         )
     state = states[0] if states else None
@@ -231,13 +245,14 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             UnconfirmedGroup(
                 why=text,
                 names=[name(code) for code in codes[:MAX_NAMED_ADDRESSEES]],
-                others=len(codes[MAX_NAMED_ADDRESSEES:]),
+                others=count - len(codes[:MAX_NAMED_ADDRESSEES]),
             )
-            for text, codes in (group_recipients(state, visit.lang) if state else ())
+            for text, codes, count in (group_recipients(state, visit.lang) if state else ())
             if ";" in text or not lacking.issuperset(codes)  # else it only repeats the groups
         ],
         is_partial=scope is not None and not scope.has_sent(package),
         wanted=wanted,
+        opened=package_id,
         system_name=make_system_name_lookup(get_current_directory(visit)),
         how=lambda action: get_page_label(action, visit.lang),
         priority=lambda level: get_priority_label(level, visit.lang),
@@ -266,7 +281,8 @@ def _group_lacking(
         shown = same if show_all else same[:MAX_DETAILED_RECEIVERS]
         rows = list(zip(shown, reporter.list_cards(shown), strict=True))
         is_problem = any(report.has_problem for report in same)
-        groups.append(LackingGroup(why, rows, len(same) - len(shown), is_problem))
+        others = sum(report.count for report in same) - len(shown)
+        groups.append(LackingGroup(why, rows, others, is_problem))
     return groups
 
 

@@ -45,6 +45,7 @@ from axis.services.status.recipients import create_reporter
 from axis.services.status.rows import iter_result_rows, write_result_file
 
 RESULTS_PER_PAGE = 20
+_NAMED_RECIPIENTS: Final = 3  #: of a circular, in each state
 #: The fields that select documents.
 _FIELDS: Final = (*FILTER_FIELDS, "q", "to", "all")
 
@@ -65,6 +66,9 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
             asked=False,
             suggestions=list_suggestions(visit, error.refusal),
         )
+    reporter = create_reporter(resolver)
+    sampler = reporter.create_sampler(_NAMED_RECIPIENTS, resolver.scope)
+    sampler = replace(sampler, selection=query.selection)
     found = search_documents(
         visit.installation.engine,
         _widen_empty_query(query),
@@ -72,8 +76,10 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
         limit=RESULTS_PER_PAGE,
         also_words=visit.text("all") == "1",
         unrouted=resolver.unrouted,
+        sampler=sampler,
     )
     visit.log_list((each.package.id for each in found.results), text=text)
+    text = query.text
     if found.only is not None and text and not visit.text("all"):
         return redirect(visit.link(f"/document/{found.only}"))
     near = []
@@ -83,7 +89,7 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
             return redirect(visit.link(f"/document/{cited[0].id}"))
         if any(map(str.isdigit, text)):
             near = resolver.lookup.suggest(text, lambda ids: visit.log_list(ids).result())
-    rows = iter_result_rows(create_reporter(resolver), [found.results], query)
+    rows = iter_result_rows(reporter, [found.results], query, sampler=sampler)
     return _render_form(
         visit,
         problem=None,

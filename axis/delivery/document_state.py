@@ -114,6 +114,7 @@ class RecipientState:
     successor: str | None = None  #: in a history, the code of the office that receives in its place
     #: when the sender sent a version in place of withdrawn ones; earlier progress does not count
     restarted_at: datetime | None = None
+    count: int = 1  #: in a sample, the number of recipients that it stands for
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

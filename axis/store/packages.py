@@ -353,9 +353,13 @@ def list_document_packages(
 
 
 def list_package_statuses(
-    connection: sa.Connection, package_ids: Collection[UUID], *, limit: int
+    connection: sa.Connection,
+    package_ids: Collection[UUID],
+    *,
+    limit: int,
+    delivery_ids: Collection[UUID] | None = None,
 ) -> list[Package]:
-    """Return the first statuses that were applied to the deliveries of some packages."""
+    """Return the first statuses about some packages, and if given, about some deliveries."""
     query = (
         sa.select(PACKAGE)
         .where(PACKAGE.c.about_package_id.in_(package_ids))
@@ -363,6 +367,8 @@ def list_package_statuses(
         .order_by(sa.func.coalesce(PACKAGE.c.decided_at, PACKAGE.c.received_at), PACKAGE.c.id)
         .limit(limit)
     )
+    if delivery_ids is not None:
+        query = query.where(build_id_filter(PACKAGE.c.about_delivery_id, delivery_ids))
     return [row_to_package(row) for row in connection.execute(query)]
 
 

@@ -6,11 +6,12 @@ count, they are common, and a page is usually found among the newest packages.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from uuid import UUID
 
 import sqlalchemy as sa
@@ -18,6 +19,7 @@ import sqlalchemy as sa
 from axis.delivery.selection import SelectedState, Selection
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import REFUSED_STATUS
+from axis.delivery.values import Delivery
 from axis.delivery.visibility import DocumentScope
 from axis.directory.selection import OfficeSet
 from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words
@@ -36,7 +38,7 @@ from axis.store.selection import (
 )
 from axis.store.tables.console import DOCUMENT_SEARCH
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.visibility import MAX_LISTED_VALUES, build_id_filter, build_visible_delivery_filter
+from axis.store.visibility import MAX_LISTED_VALUES, build_id_filter
 
 #: A search counts its matches up to this number.
 MAX_COUNTED_MATCHES: Final = 10_000
@@ -168,6 +170,12 @@ class PackageSearch:
             query = self._select_all(None).execution_options(yield_per=10_000)
             yield from ((row.decided_at, row.id) for row in self._connection.execute(query))
 
+    def list_ids(self, limit: int) -> list[UUID]:
+        """Return the ids of some matches, in any order."""
+        if not self._starts:
+            return []
+        return list(self._connection.scalars(sa.select(self._collect(limit).c.id)))
+
     def _collect(self, limit: int | None) -> sa.Subquery:
         parts = [sa.select(_P.id, _P.decided_at).where(each).limit(limit) for each in self._starts]
         if len(parts) == 1:
@@ -209,45 +217,76 @@ def limit_statement_time(connection: sa.Connection) -> None:
         connection.execute(sa.text(f"set local statement_timeout = {STATEMENT_TIMEOUT_MS}"))
 
 
+class DeliveryGroup(NamedTuple):
+    """The deliveries of a package that have one state and one business status."""
+
+    package_id: UUID
+    state: DeliveryState  #: ``offered`` is counted as ``routed``
+    status_code: str | None
+    size: int
+    routed_at: datetime  #: of the oldest
+
+
+def group_deliveries(
+    connection: sa.Connection, package_ids: Collection[UUID], chosen: Condition | None = None
+) -> dict[UUID, list[DeliveryGroup]]:
+    """Count each package's deliveries, or those for which a condition holds."""
+    keys = (DELIVERY.c.package_id, DELIVERY.c.state, DELIVERY.c.status_code)
+    query = sa.select(*keys, sa.func.count(), sa.func.min(DELIVERY.c.routed_at)).group_by(*keys)
+    query = query.where(build_id_filter(keys[0], package_ids))
+    if chosen is not None:
+        query = query.join(PACKAGE).where(chosen)
+    found: dict[UUID, list[DeliveryGroup]] = {}
+    for key, state, *rest in connection.execute(query) if package_ids else ():
+        found.setdefault(key, []).append(DeliveryGroup(key, DeliveryState(state), *rest))
+    return found
+
+
+def count_states(groups: Iterable[DeliveryGroup]) -> Counter[DeliveryState]:
+    """Return the number of deliveries in each state."""
+    counts = Counter[DeliveryState]()
+    for group in groups:
+        counts[group.state] += group.size
+    return counts
+
+
 def count_delivery_states(
     connection: sa.Connection,
     package_ids: Collection[UUID],
     *,
     only_of: DocumentScope | None = None,
 ) -> Mapping[UUID, Mapping[DeliveryState, int]]:
-    """Count each package's deliveries by state.
-
-    Deliveries in the state ``offered`` are counted as ``routed``. With ``only_of``, only the
-    deliveries that are visible in that scope are counted.
-    """
-    found: dict[UUID, dict[DeliveryState, int]] = {}
-    query = (
-        sa.select(DELIVERY.c.package_id, DELIVERY.c.state, sa.func.count())
-        .where(build_id_filter(DELIVERY.c.package_id, package_ids))
-        .group_by(DELIVERY.c.package_id, DELIVERY.c.state)
-    )
-    if only_of is not None:
-        query = query.where(build_visible_delivery_filter(only_of))
-    for package_id, state, count in connection.execute(query):
-        found.setdefault(package_id, {})[DeliveryState(state)] = count
-    return found
+    """Count each package's deliveries by state, or those that are visible in a scope."""
+    groups = group_deliveries(connection, package_ids, build_recipient_filter(Selection(), only_of))
+    return {key: count_states(own) for key, own in groups.items()}
 
 
-def find_returns(
-    connection: sa.Connection, package_ids: Collection[UUID]
-) -> dict[tuple[UUID, UUID], str]:
-    """Return the reasons of the statuses 02 about some packages, by package and delivery."""
-    query = sa.select(_P.about_package_id, _P.about_delivery_id, _P.subject).where(
-        build_id_filter(_P.about_package_id, package_ids),
+def find_returns(connection: sa.Connection, deliveries: Collection[Delivery]) -> dict[UUID, str]:
+    """Return the reasons of the statuses 02 about some deliveries, by delivery."""
+    query = sa.select(_P.about_delivery_id, _P.subject).where(
+        build_id_filter(_P.about_package_id, {delivery.package_id for delivery in deliveries}),
+        build_id_filter(_P.about_delivery_id, {delivery.id for delivery in deliveries}),
         _P.status_code == sa.literal_column(f"'{REFUSED_STATUS}'"),
     )
-    return {(row[0], row[1]): row[2] or "" for row in connection.execute(query)}
+    return {key: text or "" for key, text in connection.execute(query)} if deliveries else {}
 
 
 def select_chosen_deliveries(
-    connection: sa.Connection, package_ids: Collection[UUID], wanted: SearchQuery
+    connection: sa.Connection, ids: Collection[UUID], wanted: SearchQuery
 ) -> set[UUID]:
-    """Return the ids of the deliveries because of which a search has found some packages."""
-    query = sa.select(DELIVERY.c.id).join(PACKAGE, _P.id == DELIVERY.c.package_id)
+    """Return those of some deliveries because of which a search has found their packages."""
     chosen = build_recipient_filter(wanted.criteria, wanted.only_of)
-    return set(connection.scalars(query.where(build_id_filter(_P.id, package_ids), chosen)))
+    if not ids or chosen is sa.true():
+        return set(ids)
+    query = sa.select(DELIVERY.c.id).join(PACKAGE)
+    return set(connection.scalars(query.where(build_id_filter(DELIVERY.c.id, ids), chosen)))
+
+
+def count_chosen_deliveries(
+    connection: sa.Connection, package_ids: Collection[UUID], wanted: SearchQuery
+) -> int:
+    """Count the recipients because of which a search has found some packages."""
+    query = sa.select(sa.func.count()).select_from(DELIVERY.join(PACKAGE))
+    query = query.where(DELIVERY.c.state != DeliveryState.REDIRECTED.value)
+    chosen = build_recipient_filter(wanted.criteria, wanted.only_of)
+    return connection.scalar(query.where(build_id_filter(_P.id, package_ids), chosen)) or 0

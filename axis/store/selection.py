@@ -67,7 +67,8 @@ def _has(delivery: Condition) -> Condition:
 
 
 def _combine(*conditions: Condition | None) -> Condition:
-    return sa.and_(sa.true(), *(each for each in conditions if each is not None))
+    given = [each for each in conditions if each is not None]
+    return sa.and_(*given) if given else sa.true()
 
 
 def list_package_criteria(
@@ -124,7 +125,7 @@ def build_recipient_filter(selection: Selection, scope: DocumentScope | None) ->
     The query must join deliveries with their packages.
     """
     conditions = [
-        None if scope is None else build_visible_delivery_filter(scope),
+        None if scope is None else _is_sent_or_received(scope),
         _is_for_recipient(selection),
         build_selected_state_filter(selection),
     ]
@@ -134,6 +135,16 @@ def build_recipient_filter(selection: Selection, scope: DocumentScope | None) ->
         columns = (_D.system_id, _P.system_id)
         conditions.append(sa.or_(*(build_membership_filter(each, ids) for each in columns)))
     return _combine(*conditions)
+
+
+def _is_sent_or_received(scope: DocumentScope) -> Condition:
+    columns = (_P.sender_office, _D.office_id)
+    return sa.or_(*(build_membership_filter(each, scope.office_ids) for each in columns))
+
+
+def build_address_filter(codes: Collection[str]) -> Condition:
+    """Build the condition for the deliveries that have one of some addresses."""
+    return build_membership_filter(_D.address, codes)
 
 
 def list_delivery_conditions(selection: Selection) -> list[Condition]:

@@ -108,14 +108,21 @@ class AdminConsole:
     services: GatewayServices
     app: ConsoleApp
 
-    def sign_in(self, name: str, kind: str = "registrar", *, province: str | None = None) -> Client:
+    def sign_in(
+        self,
+        name: str,
+        kind: str = "registrar",
+        *,
+        province: str | None = None,
+        office: str | None = None,
+    ) -> Client:
         """Create an account and start a session for it."""
         engine, now = self.axis.engine, datetime.now(UTC)
         add_account(
             engine,
             name,
             ConsoleAccountKind(kind),
-            office=None,
+            office=office,
             province=province,
             key=None,
             by="test",

@@ -26,6 +26,7 @@ from axis.store.document_migration import find_related_packages
 from axis.store.document_names import add_similar_numbers, find_document_names
 from axis.store.messages import list_case_packages, list_package_cases
 from axis.store.packages import find_packages, list_document_packages, select_packages
+from axis.store.recipient_samples import is_about_circular
 
 #: Maximum number of packages other than statuses in a history; longer chains are truncated.
 MAX_HISTORY_PACKAGES: Final = 1000
@@ -90,7 +91,10 @@ def list_distinct_documents(
             continue
         distinct.append(package)
         if package is not firsts[-1] and len(distinct) <= MAX_LISTED_CANDIDATES:
-            related = load_related_documents(connection, [package], with_cases=with_cases)
+            offices = frozenset[str]() if is_about_circular(connection, package.id) else None
+            related = load_related_documents(
+                connection, [package], with_cases=with_cases, offices=offices
+            )
             covered |= related.packages.keys()
     return distinct
 
@@ -178,17 +182,21 @@ def derive_unchanged_state(package: Package, deliveries: Iterable[Delivery]) -> 
 
 
 def load_related_documents(
-    connection: sa.Connection, named: Iterable[Package], *, with_cases: bool = False
+    connection: sa.Connection,
+    named: Iterable[Package],
+    *,
+    with_cases: bool = False,
+    offices: frozenset[str] | None = None,
 ) -> DocumentSet:
     """Load the documents of packages, with their changes and the documents that they change.
 
     The result also has the packages that :func:`_list_namesakes` accepts, and with ``with_cases``
-    all messages of the same business cases.
+    all messages of the same business cases. ``offices`` limits the deliveries.
     """
     ids = {package.about_package_id or package.id for package in named}
     names, cases = set[str](), set[tuple[str, str]]()
     while True:
-        documents = read_documents(connection, ids)
+        documents = read_documents(connection, ids, offices=offices)
         papers = [p for p in documents.packages.values() if p.about_package_id is None]
         more = set[UUID]()
         for name in sorted({p.document_id for p in papers if p.document_id} - names):

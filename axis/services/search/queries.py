@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import heapq
 import struct
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -21,16 +22,20 @@ from sqlalchemy.exc import DBAPIError
 from axis.delivery.document import is_recall, is_update
 from axis.delivery.document_state import DocumentOutcome, DocumentState
 from axis.delivery.progress import DocumentProgress, summarize_progress
+from axis.delivery.selection import Selection
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
+from axis.directory.selection import OfficeSet
 from axis.errors import AxisError
 from axis.formats.spelling import extract_search_words, list_word_spellings
 from axis.services.documents.reading import (
     MAX_HISTORY_PACKAGES,
     list_distinct_documents,
     read_changed_states,
+    read_documents,
 )
+from axis.services.documents.samples import RecipientSampler, add_counts
 from axis.services.search.unrouted import UnroutedPackage
 from axis.store.document_names import (
     DocumentNames,
@@ -38,19 +43,25 @@ from axis.store.document_names import (
     find_document_names,
     get_hex_digits,
 )
+from axis.store.documents import filter_changed_packages
 from axis.store.engine import read_transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.messages import find_cases_by_key, list_case_packages
 from axis.store.packages import find_packages, select_packages
+from axis.store.recipient_samples import is_about_circular
 from axis.store.search import (
     MAX_COUNTED_MATCHES,
+    DeliveryGroup,
     DocumentStatusFilter,
     PackageSearch,
     SearchCursor,
     SearchQuery,
-    count_delivery_states,
+    count_chosen_deliveries,
+    count_states,
+    group_deliveries,
     limit_statement_time,
 )
+from axis.store.selection import build_recipient_filter
 
 __all__ = ["MAX_COUNTED_MATCHES", "DocumentStatusFilter", "SearchCursor", "SearchQuery"]
 
@@ -65,9 +76,14 @@ class DocumentSearchResult:
     """A document found by a search, with its delivery counts by state."""
 
     package: Package
-    states: Mapping[DeliveryState, int]
+    groups: Sequence[DeliveryGroup]
     document: DocumentState | None = None  #: set if the document has further packages or requests
     unrouted: UnroutedPackage | None = None
+
+    @property
+    def states(self) -> Counter[DeliveryState]:
+        """The number of deliveries in each state."""
+        return count_states(self.groups)
 
     @property
     def outcome(self) -> DocumentOutcome:
@@ -155,6 +171,10 @@ class DocumentSearch:
         places = heapq.merge(self._stored.iter_all(), sorted(self._own, reverse=True), reverse=True)
         return (key for _, key in places)
 
+    def list_ids(self, limit: int) -> list[UUID]:
+        """Return the ids of any stored matches, which is much faster than sorting all."""
+        return self._stored.list_ids(limit)
+
     def has_name(self, result: DocumentSearchResult) -> bool:
         """Return whether a result was found by its name, and not only by words."""
         if result.unrouted and is_named(result.unrouted, self._text, self._names):
@@ -171,6 +191,7 @@ def search_documents(
     also_words: bool = False,
     unrouted: Sequence[UnroutedPackage] = (),
     is_timed: bool = True,
+    sampler: RecipientSampler | None = None,
 ) -> SearchResultPage:
     """Search for documents and return one page of results.
 
@@ -182,6 +203,7 @@ def search_documents(
         also_words: search by words too, even if a number matches exactly.
         unrouted: the packages without deliveries that the account may read.
         is_timed: give up after some seconds, as a web page must.
+        sampler: load only some recipients of a circular that has changes.
 
     Raises:
         AxisError: ``search.nothing-wanted``: the query has no condition, and is not restricted to
@@ -196,7 +218,7 @@ def search_documents(
         search = DocumentSearch(connection, wanted, unrouted, also_words=also_words)
         places, total = search.find_page(after, limit + 1)
         ids = [key for _, key in places[:limit]]
-        results = load_search_results(connection, ids, wanted.only_of, search.unrouted)
+        results = load_search_results(connection, ids, wanted.only_of, search.unrouted, sampler)
         named = [result for result in reversed(results) if search.has_name(result)]
         packages = [result.package for result in named]
         is_ambiguous = (
@@ -242,25 +264,63 @@ def iter_search_results(
             yield results
 
 
+def count_result_rows(
+    engine: sa.Engine,
+    wanted: SearchQuery,
+    unrouted: Sequence[UnroutedPackage],
+    *,
+    also_words: bool,
+    by_recipient: bool,
+    most: int,
+) -> int:
+    """Count the documents that a search finds, or their recipients, up to more than ``most``."""
+    with read_transaction(engine) as connection:
+        ids = DocumentSearch(connection, wanted, unrouted, also_words=also_words).list_ids(most + 1)
+        if len(ids) > most or not by_recipient:
+            return len(ids)
+        return count_chosen_deliveries(connection, ids, wanted)
+
+
 def load_search_results(
     connection: sa.Connection,
     ids: Sequence[UUID],
     scope: DocumentScope | None,
     unrouted: Mapping[UUID, UnroutedPackage],
+    sampler: RecipientSampler | None = None,
 ) -> list[DocumentSearchResult]:
     """Return the results for some packages. A scope sees only its part of what others sent."""
     packages = find_packages(connection, ids)
-    states = count_delivery_states(connection, ids, only_of=scope)
     sent = {key for key, package in packages.items() if scope is None or scope.has_sent(package)}
-    documents = read_changed_states(connection, sent)
+    groups = group_deliveries(connection, sent)
     if scope is not None:
-        documents |= read_changed_states(
-            connection, packages.keys() - sent, offices=scope.office_ids
+        own = Selection(recipients=OfficeSet(ids=scope.office_ids))
+        groups |= group_deliveries(
+            connection, packages.keys() - sent, build_recipient_filter(own, None)
         )
+    documents: dict[UUID, list[DocumentState]] = {}
+    changed = filter_changed_packages(connection, packages)
+    for key in sorted(changed, key=lambda each: packages[each].decided_at):
+        if sampler and key not in documents and is_about_circular(connection, key):
+            related = read_documents(connection, [key], offices=frozenset()).packages
+            counts = sampler.sample_offices(connection, related)
+            # A replacement is also a document of its own, which may have further packages.
+            same = {key} | {
+                each
+                for each in changed & related.keys()
+                if is_update(related[each]) or is_recall(related[each])
+            }
+            for each, states in read_changed_states(
+                connection, same, offices=frozenset(counts)
+            ).items():
+                documents[each] = [add_counts(state, counts) for state in states[:1]]
+    changed -= documents.keys()
+    documents |= read_changed_states(connection, changed & sent)
+    if scope is not None:
+        documents |= read_changed_states(connection, changed - sent, offices=scope.office_ids)
     return [
         DocumentSearchResult(
             package=packages.get(key) or unrouted[key].package,
-            states=states.get(key, {}),
+            groups=groups.get(key, ()),
             document=next(iter(documents.get(key, ())), None),
             unrouted=unrouted.get(key),
         )

@@ -5,11 +5,11 @@ The functions raise ``DatabaseUnavailableError`` if the database cannot be reach
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from itertools import chain
 from typing import Final
-from uuid import UUID
 
 from axis.bilingual import BilingualText
 from axis.delivery.causes import ResponsibleParty
@@ -31,10 +31,10 @@ from axis.services.search.trace.outcome import (
 from axis.services.search.trace.summary import PROGRESS_LABELS
 from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
-from axis.services.status.rows import is_chosen, report_recipients
+from axis.services.status.rows import report_recipients, select_chosen
 from axis.store.documents import find_owner_ids
 from axis.store.engine import read_transaction
-from axis.store.search import SearchQuery, select_chosen_deliveries
+from axis.store.search import SearchQuery
 
 _RECEIVED: Final = BilingualText(
     en="{count} of {total} recipients have it.", vi="{count}/{total} nơi nhận đã có văn bản."
@@ -168,12 +168,6 @@ def load_document_statuses(
         ids = ids or [p.id for p in matches.documents if get_origin(p) not in origins]
         ids = list(dict.fromkeys([*ids, *unrouted]))
         results = load_search_results(connection, ids, None, unrouted)
-        chosen = [
-            select_chosen_deliveries(
-                connection, ids, SearchQuery(selection=Selection(recipients=o))
-            )
-            for o in offices
-        ]
         violations = {
             key: list_reported_violations(connection, owner)
             for key, owner in find_owner_ids(connection, ids).items()
@@ -187,27 +181,31 @@ def load_document_statuses(
         )
         for result in results
     ]
-    asked = list(zip(offices, chosen, strict=True))
+    every = list(chain.from_iterable(reports.values()))
+    asked = [
+        (each, select_chosen(reporter, every, SearchQuery(selection=Selection(recipients=each))))
+        for each in offices
+    ]
     return [_limit_to_offices(reporter, status, asked) for status in statuses]
 
 
 def _limit_to_offices(
     reporter: RecipientReporter,
     status: DocumentStatus,
-    asked: Sequence[tuple[OfficeSet, set[UUID]]],
+    asked: Sequence[tuple[OfficeSet, Callable[[RecipientReport], bool]]],
 ) -> DocumentStatus:
     """Keep the recipients that were asked about. The name of the sender stands for all."""
     package, kept, absent = status.result.package, set[int](), []
-    for offices, deliveries in asked:
+    for offices, is_chosen in asked:
         own = {
             index
             for index, report in enumerate(status.recipients)
-            if _receives_for(report, offices, deliveries)
+            if _receives_for(report, offices, is_chosen)
         }
         if not own and (offices.has_code(package.sender) or not status.recipients):
             return status
         if not own:
-            moved = [r for r in status.recipients if r.delivery and is_chosen(r, deliveries)]
+            moved = [r for r in status.recipients if r.delivery and is_chosen(r)]
             (card,) = reporter.look_up([(min(offices.ids), "")])
             absent.append((card, next(iter(reporter.list_cards(moved)), None)))
         kept |= own
@@ -215,14 +213,14 @@ def _limit_to_offices(
     return replace(status, recipients=recipients, absent=absent) if asked else status
 
 
-def _receives_for(report: RecipientReport, offices: OfficeSet, deliveries: set[UUID]) -> bool:
+def _receives_for(
+    report: RecipientReport, offices: OfficeSet, is_chosen: Callable[[RecipientReport], bool]
+) -> bool:
     """Return whether a recipient is one of some offices, or succeeds it for this document."""
     if report.delivery is None:
         return offices.has_code(report.address)
     is_successor = report.delivery.office_id in offices.successor_ids
-    return report.delivery.office_id in offices.ids or (
-        is_successor and is_chosen(report, deliveries)
-    )
+    return report.delivery.office_id in offices.ids or (is_successor and is_chosen(report))
 
 
 def group_by_advice(

@@ -24,9 +24,11 @@ from axis.delivery.reach import SystemReachability
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, UNANSWERED_OUTCOMES, ChangeKind
 from axis.delivery.values import Delivery, Package
+from axis.delivery.visibility import DocumentScope
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
 from axis.formats.periods import describe_time
+from axis.services.documents.samples import RecipientSampler
 from axis.services.reports.locations import find_office_contact, get_office_snapshot
 from axis.services.search.selection import SelectionResolver
 from axis.services.search.trace.history import find_failure_reasons
@@ -89,6 +91,7 @@ class RecipientReport:
     is_overdue: bool = False
     awaited_recall: Delivery | None = None  #: it must answer this, but has not received it
     is_outdated: bool = False  #: it will not get the document, and was sent a replacement
+    count: int = 1  #: in a sample, the number of recipients that it stands for
 
     @property
     def missing(self) -> Delivery | None:
@@ -115,6 +118,7 @@ class RecipientReporter:
     lang: Lang
     directory: Directory | None = None  #: without it, only the offices that are needed are loaded
     _cards: dict[str, OfficeCard] = field(default_factory=dict)
+    _connections: dict[bool, Mapping[str, SystemConnection]] = field(default_factory=dict)
 
     def report(self, states: Sequence[DocumentState]) -> list[list[RecipientReport]]:
         """Return the reports on each document's recipients, in the sender's order."""
@@ -128,9 +132,13 @@ class RecipientReporter:
         why = explain_unconfirmed_deliveries(self.engine, lacking, now=self.now, lang=self.lang)
         reasons = find_failure_reasons(self.engine, lacking)
         with read_transaction(self.engine) as connection:
-            returns = find_returns(connection, {d.package_id for d in lacking if d.status_code})
-        reasons |= {key: text for (_, key), text in returns.items()}
+            reasons |= find_returns(connection, [each for each in lacking if each.status_code])
         return [[self._explain(report, why, reasons) for report in group] for group in reports]
+
+    def create_sampler(self, each: int, scope: DocumentScope | None) -> RecipientSampler:
+        """Return a sampler for a page that names this many recipients in the same state."""
+        late = self._deadlines.compute_thresholds(self.now)
+        return RecipientSampler(each=each, late=late, scope=scope)
 
     def report_unrouted(self, unrouted: UnroutedPackage) -> list[RecipientReport]:
         """Return the reports on the recipients to which a package has no deliveries."""
@@ -184,6 +192,7 @@ class RecipientReporter:
             awaited_recall=next((r.awaited for r in asked if r.awaited), None),
             is_outdated=is_replaced and delivery is not None and not is_pending,
             due_at=due_at,
+            count=recipient.count,
             is_overdue=due_at is not None and due_at <= self.now,
         )
 
@@ -212,10 +221,13 @@ class RecipientReporter:
 
     def describe_connection(self, system_id: str) -> str:
         """Return since when a system is offline, or when it was last seen."""
-        state = self._connections.get(system_id)
+        state = self._load_connections(with_backlog=False).get(system_id)
         if state is None or state.heard_at is None:
             return _NEVER.in_language(self.lang)
-        template = _OFFLINE if state.reach is SystemReachability.SILENT else _SEEN
+        reach = state.reach
+        if reach is SystemReachability.UNKNOWN:
+            reach = self._load_connections(with_backlog=True).get(system_id, state).reach
+        template = _OFFLINE if reach is SystemReachability.SILENT else _SEEN
         when = describe_time(state.heard_at, self.now, self.lang)
         return template.in_language(self.lang).format(when)
 
@@ -262,12 +274,15 @@ class RecipientReporter:
     def _deadlines(self) -> DeliveryDeadlines:
         return DeliveryDeadlines.from_settings(self.settings)
 
-    @cached_property
-    def _connections(self) -> Mapping[str, SystemConnection]:
+    def _load_connections(self, *, with_backlog: bool) -> Mapping[str, SystemConnection]:
         from axis.services.systems.reachability import load_system_connections
 
-        with read_transaction(self.engine) as connection:
-            return load_system_connections(connection, self.settings.clock, self.now)[0]
+        if with_backlog not in self._connections:
+            with read_transaction(self.engine) as connection:
+                self._connections[with_backlog], _ = load_system_connections(
+                    connection, self.settings.clock, self.now, with_backlog=with_backlog
+                )
+        return self._connections[with_backlog]
 
 
 def create_reporter(resolver: SelectionResolver) -> RecipientReporter:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from itertools import chain, islice
 from typing import IO, Final
 from uuid import UUID
@@ -15,19 +16,22 @@ from axis.bilingual import BilingualText
 from axis.delivery.document import is_recall, is_update
 from axis.delivery.document_state import DocumentState
 from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import REFUSED_STATUS
 from axis.delivery.values import Delivery
 from axis.delivery.visibility import DocumentScope
 from axis.envelope.values import PRIORITY_LABELS
 from axis.errors import Lang
 from axis.formats.writing import create_workbook, write_records, write_sheet
 from axis.services.documents.reading import derive_unchanged_state
+from axis.services.documents.samples import RecipientSampler, add_counts
 from axis.services.search.queries import DocumentSearchResult, SearchQuery
 from axis.services.search.trace.outcome import summarize_withdrawal
 from axis.services.search.trace.summary import PROGRESS_LABELS
 from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import read_transaction
-from axis.store.search import find_returns, select_chosen_deliveries
+from axis.store.recipient_samples import MAX_WHOLE_DELIVERIES
+from axis.store.search import DeliveryGroup, select_chosen_deliveries
 
 ResultRow = dict[str, object]
 
@@ -49,6 +53,7 @@ _SHEET_COLUMNS: Final[Mapping[str, BilingualText]] = {
     "recipient_name": BilingualText(en="Recipient", vi="Nơi nhận"),
     "progress": BilingualText(en="State", vi="Trạng thái"),
     "confirmed_at": BilingualText(en="Received (UTC+7)", vi="Thời điểm nhận"),
+    "delay_s": BilingualText(en="Delay (seconds)", vi="Thời gian chuyển (giây)"),
     "recipients": BilingualText(en="Recipients", vi="Số nơi nhận"),
     "received": BilingualText(en="Have it", vi="Đã nhận"),
     "overdue": BilingualText(en="Overdue", vi="Quá hạn"),
@@ -56,6 +61,7 @@ _SHEET_COLUMNS: Final[Mapping[str, BilingualText]] = {
     "reason": BilingualText(en="Reason", vi="Lý do"),
     "next": BilingualText(en="Next step", vi="Hướng xử lý"),
     "phone": BilingualText(en="Telephone", vi="Điện thoại"),
+    "contact_of": BilingualText(en="Telephone of", vi="Điện thoại của"),
     "system_id": BilingualText(en="Sending system", vi="Hệ thống gửi"),
     "weak": BilingualText(en="Weak signature", vi="Chữ ký yếu"),
     "document_id": BilingualText(en="DocumentId", vi="Mã văn bản"),
@@ -88,6 +94,7 @@ RECIPIENT_FIELDS: Final = (
     *("package_id", "document_id", "sign", "subject", "sender", "decided_at", "weak"),
     *("recipient", "recipient_name", "office", "reception", "progress", "status_code"),
     *("confirmed_at", "overdue", *_SHARED_FIELDS, "phone", "email", "delivery_id", "change"),
+    *("delay_s", "contact_of"),
 )
 
 
@@ -97,23 +104,26 @@ def iter_result_rows(
     wanted: SearchQuery,
     *,
     by_recipient: bool = False,
+    sampler: RecipientSampler | None = None,
 ) -> Iterator[ResultRow]:
     """Yield a row for each document, or for each of its recipients that the search selects.
+
+    With ``sampler``, the row of a circular has only the reasons of a few recipients, and of its
+    counts only that in ``missing`` is complete.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    for results in chain.from_iterable(map(_split_batch, batches)):
-        reports = report_recipients(reporter, results, wanted.only_of, with_settled=by_recipient)
-        chosen: set[UUID] = set()
-        if reports:
-            with read_transaction(reporter.engine) as connection:
-                chosen = select_chosen_deliveries(connection, reports, wanted)
+    for results in batches if sampler else chain.from_iterable(map(_split_batch, batches)):
+        reports = report_recipients(
+            reporter, results, wanted.only_of, with_settled=by_recipient, sampler=sampler
+        )
+        chosen = select_chosen(reporter, chain.from_iterable(reports.values()), wanted)
         named = (r for each in reports.values() for r in each if by_recipient or r.is_lacking)
         reporter.preload((result.package for result in results), named)
         for result in results:
             own = reports.get(result.package.id)
-            selected = [report for report in own or () if is_chosen(report, chosen)]
+            selected = list(filter(chosen, own or ()))
             row = build_document_row(reporter, result, own, selected)
             if not by_recipient:
                 yield row
@@ -131,28 +141,31 @@ def report_recipients(
     scope: DocumentScope | None,
     *,
     with_settled: bool,
+    sampler: RecipientSampler | None = None,
 ) -> dict[UUID, list[RecipientReport]]:
     """Return the reports on the recipients of some results, by package.
 
     Without ``with_settled``, an unchanged document that all recipients have is left out.
     """
+    results = [
+        result
+        for result in results
+        if with_settled or result.document or result.unrouted or any(map(_is_open, result.groups))
+    ]
+    own = [result for result in results if _get_document(result) is None]
+    large = [r for r in own if sampler and r.states.total() > MAX_WHOLE_DELIVERIES]
+    small = {r.package.id for r in own if r.groups} - {result.package.id for result in large}
+    deliveries: dict[UUID, list[Delivery]] = defaultdict(list)
+    counts: dict[UUID, dict[str, int]] = defaultdict(dict)
     with read_transaction(reporter.engine) as connection:
-        returned = {key for key, _ in find_returns(connection, [r.package.id for r in results])}
-        results = [
-            result
-            for result in results
-            if with_settled
-            or result.document
-            or result.unrouted
-            or result.package.id in returned
-            or not _SETTLED_STATES.issuperset(result.states)
-        ]
-        own = [r.package.id for r in results if r.states and _get_document(r) is None]
-        deliveries: dict[UUID, list[Delivery]] = defaultdict(list)
-        for delivery in list_package_deliveries(connection, own) if own else ():
+        for delivery in list_package_deliveries(connection, small) if small else ():
             deliveries[delivery.package_id].append(delivery)
+        groups = [group for result in large for group in result.groups if _is_open(group)]
+        for delivery, count in sampler.sample_deliveries(connection, groups) if sampler else ():
+            deliveries[delivery.package_id].append(delivery)
+            counts[delivery.package_id][delivery.office_id] = count
     states = {
-        r.package.id: state
+        r.package.id: add_counts(state, counts[r.package.id])
         for r in results
         if (state := _get_document(r) or _derive_own_state(r, deliveries[r.package.id], scope))
     }
@@ -162,6 +175,10 @@ def report_recipients(
             unrouted = reporter.report_unrouted(result.unrouted)
             reports[result.package.id] = [*reports.get(result.package.id, ()), *unrouted]
     return reports
+
+
+def _is_open(group: DeliveryGroup) -> bool:
+    return group.state not in _SETTLED_STATES or group.status_code == REFUSED_STATUS
 
 
 def _get_document(result: DocumentSearchResult) -> DocumentState | None:
@@ -185,17 +202,30 @@ def _split_batch(results: Sequence[DocumentSearchResult]) -> Iterator[list[Docum
     part, size = list[DocumentSearchResult](), 0
     for result in results:
         part.append(result)
-        if (size := size + sum(result.states.values())) >= _MAX_LOADED_DELIVERIES:
+        if (size := size + result.states.total()) >= _MAX_LOADED_DELIVERIES:
             yield part
             part, size = [], 0
     if part:
         yield part
 
 
+def select_chosen(
+    reporter: RecipientReporter, reports: Iterable[RecipientReport], wanted: SearchQuery
+) -> Callable[[RecipientReport], bool]:
+    """Return a test for the recipients that a search selects, or that have no delivery yet."""
+    with read_transaction(reporter.engine) as connection:
+        ids = {key for report in reports for key in _list_delivery_ids(report)}
+        return partial(is_chosen, chosen=select_chosen_deliveries(connection, ids, wanted))
+
+
 def is_chosen(report: RecipientReport, chosen: set[UUID]) -> bool:
     """Return whether a recipient has one of some deliveries, or none yet."""
-    delivery = report.delivery
-    return delivery is None or not chosen.isdisjoint((*report.delivery_ids, delivery.redirect_of))
+    return report.delivery is None or not chosen.isdisjoint(_list_delivery_ids(report))
+
+
+def _list_delivery_ids(report: RecipientReport) -> list[UUID]:
+    replaced = report.delivery.redirect_of if report.delivery else None
+    return [*report.delivery_ids, replaced] if replaced else [*report.delivery_ids]
 
 
 def build_document_row(
@@ -227,7 +257,7 @@ def build_document_row(
         "accepted": package.accepted,
         "sum": progress.value,
         "outcome": result.outcome.value,
-        "deliveries": sum(result.states.values()),
+        "deliveries": result.states.total(),
         "progress": summarize_withdrawal(result.document, lang) or label.in_language(lang),
         "weak": package.weak,
         "sender_name": reporter.look_up([(package.sender_office, package.sender)])[0].name,
@@ -249,7 +279,7 @@ def build_document_row(
     names = [
         card.name or card.code for card in reporter.list_cards(lacking[:_MAX_NAMED_RECIPIENTS])
     ]
-    rest = len(lacking) - len(names)
+    rest = sum(report.count for report in lacking) - len(names)
     row["missing"] = ", ".join(names) + (f" (+{rest})" if rest else "")
     explained = [(report, report.why) for report in lacking if report.why]
     texts = (why.summary or _join_detail(why.text, report) for report, why in explained)
@@ -267,6 +297,9 @@ def _join_detail(text: str, report: RecipientReport) -> str:
 def build_recipient_fields(report: RecipientReport, card: OfficeCard) -> ResultRow:
     """Return the fields of a row that describe one recipient."""
     why, delivery = report.why, report.delivery
+    delay = (
+        delivery.confirmed_at - delivery.routed_at if delivery and delivery.confirmed_at else None
+    )
     return {
         "recipient": report.address,
         "recipient_name": card.name,
@@ -281,6 +314,8 @@ def build_recipient_fields(report: RecipientReport, card: OfficeCard) -> ResultR
         "next": why and why.next,
         "phone": card.phone,
         "email": card.email,
+        "contact_of": card.contact_of,
+        "delay_s": None if delay is None else round(delay.total_seconds()),
         "delivery_id": delivery and delivery.id,
     }
 

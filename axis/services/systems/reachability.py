@@ -264,10 +264,14 @@ def list_silent_systems(
 
 
 def load_system_connections(
-    connection: sa.Connection, clock: SchedulerSettings, now: datetime
+    connection: sa.Connection, clock: SchedulerSettings, now: datetime, *, with_backlog: bool = True
 ) -> tuple[Mapping[str, SystemConnection], Mapping[str, SystemBacklog]]:
-    """Return the state of each system that has made a request or has a backlog, and the backlog."""
-    calls, backlog = list_last_requests(connection), count_backlog_by_system(connection)
+    """Return the state of each system that has made a request or has a backlog, and the backlog.
+
+    Without the backlog, which takes long to count, some silent systems appear as unknown.
+    """
+    calls = list_last_requests(connection)
+    backlog = count_backlog_by_system(connection) if with_backlog else {}
     patience, states = _get_check_timeout(clock), {}
     for system_id in calls.keys() | backlog.keys():
         call, waiting_since = calls.get(system_id), backlog.get(system_id, SystemBacklog()).oldest

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 from typing import Final
 from uuid import UUID
 
@@ -33,6 +34,7 @@ from axis.services.documents.reading import (
     load_related_documents,
     select_named_papers,
 )
+from axis.services.documents.samples import RecipientSampler, add_counts
 from axis.store.attachments import select_attachment_reports
 from axis.store.deliveries import list_package_deliveries
 from axis.store.detached_attachments import PackageAttachmentRecord, select_detached_attachments
@@ -52,6 +54,7 @@ from axis.store.packages import (
     find_packages,
     list_package_statuses,
 )
+from axis.store.recipient_samples import is_about_circular
 from axis.store.types import load_type_registry
 from axis.trust.attachments import AttachmentReport
 
@@ -88,6 +91,12 @@ class DocumentHistory:
     contents: Mapping[UUID, str] = field(default_factory=dict)  #: see ``DocumentSet.contents``
     office_codes: Mapping[str, Sequence[str]] = field(default_factory=dict)  #: by office id
     refused_at: Mapping[UUID, datetime] = field(default_factory=dict)  #: the last 02, by delivery
+    #: if only a sample of the recipients is loaded, the number of offices that each stands for
+    counts: Mapping[str, int] = field(default_factory=dict)
+
+    def get_count(self, delivery: Delivery) -> int:
+        """Return the number of deliveries that a delivery of a document stands for."""
+        return self.counts.get(delivery.office_id, 1)
 
     def derive_states(self) -> list[DocumentState]:
         """Return the state of each document, as far as this history shows it."""
@@ -108,7 +117,10 @@ class DocumentHistory:
         for document in visible:
             documents.load_document(document)
         return [
-            replace(state, recipients=tuple(map(self._add_successor, state.recipients)))
+            add_counts(
+                replace(state, recipients=tuple(map(self._add_successor, state.recipients))),
+                self.counts,
+            )
             for state in derive_related_states(documents, visible)
         ]
 
@@ -128,6 +140,7 @@ def load_document_history(
     stories: bool = False,
     per_document: int = MAX_DOCUMENT_PACKAGES,
     named: Sequence[Package] = (),
+    sampler: RecipientSampler | None = None,
 ) -> DocumentHistory:
     """Look up a document's history by package id, DocumentId or document number.
 
@@ -135,6 +148,7 @@ def load_document_history(
     ``stories``, all messages of the same case (a dossier, reporting period or task) are included,
     and can be found by the case key. That option is for operators only, because it also shows
     documents of other offices. ``named`` has the packages with the name, if they are known.
+    With ``sampler``, a circular has only some of its recipients, with their events and statuses.
 
     Raises:
         AxisError: ``document.unknown``: no document has this name.
@@ -146,20 +160,33 @@ def load_document_history(
         named = _add_case_packages(connection, name.strip(), named, stories=stories)
         if not named:
             raise AxisError("document.unknown", name=name)
-        documents = load_related_documents(connection, named, with_cases=stories)
+        load = partial(load_related_documents, connection, named, with_cases=stories)
+        counts, offices = dict[str, int](), None
+        if sampler and is_about_circular(connection, named[0].about_package_id or named[0].id):
+            counts = sampler.sample_offices(connection, load(offices=frozenset()).packages)
+            offices = frozenset(counts)
+        documents = load(offices=offices)
         packages = _list_packages(connection, documents, named, per_document)
         ids = [package.id for package in packages]
         delivered = documents.list_deliveries(p for p in packages if p.status_code is None)
         cases = list_package_cases(connection, ids)
         kinds = {package.kind for package in packages if package.kind}
         kinds |= {kind for package_cases in cases.values() for kind, _ in package_cases}
+        # A sender's status 13 goes to all recipients, and is loaded with its requests.
+        statuses = [p for p in packages if p.status_code]
+        taken_back = documents.list_deliveries(p for p in statuses if counts)
+        others = {p.id for p in statuses} - {delivery.package_id for delivery in taken_back}
+        deliveries = (*delivered, *taken_back, *list_package_deliveries(connection, others))
+        subjects = [*((key, None) for key in ids), *((d.package_id, d.id) for d in deliveries)]
         return DocumentHistory(
             packages=tuple(packages),
-            deliveries=(
-                *delivered,
-                *list_package_deliveries(connection, [p.id for p in packages if p.status_code]),
+            deliveries=deliveries,
+            counts=counts,
+            entries=tuple(
+                list_package_entries(connection, ids)
+                if offices is None
+                else list_entries_about(connection, subjects)
             ),
-            entries=tuple(list_package_entries(connection, ids)),
             parts=select_detached_attachments(connection, ids),
             attachments=select_attachment_reports(connection, ids),
             messages=find_messages(connection, ids),
@@ -183,8 +210,11 @@ def _list_packages(
         for key, package in documents.packages.items()
         if package.status_code not in ANSWER_STATUSES or package.about_package_id is None
     }
+    about = None
+    if documents.loaded_addresses is not None:  # a sample
+        about = [delivery.id for delivery in documents.list_deliveries(packages.values())]
     statuses = list_package_statuses(
-        connection, list(packages), limit=max(0, limit - len(packages))
+        connection, list(packages), limit=max(0, limit - len(packages)), delivery_ids=about
     )
     packages |= {package.id: package for package in (*statuses, *named)}
     return sorted(packages.values(), key=lambda p: (p.decided_at, p.received_at, str(p.id)))

@@ -57,7 +57,7 @@ RECEPTION_LABELS: Final[Mapping[ReceptionState, BilingualLabel]] = {
 
 _REQUEST_LABELS: Final[Mapping[ChangeKind, BilingualLabel]] = {
     ChangeKind.RECALL: BilingualLabel(en="recall", vi="yêu cầu thu hồi"),
-    ChangeKind.TAKE_BACK: BilingualLabel(en="recall (13)", vi="yêu cầu lấy lại (13)"),
+    ChangeKind.TAKE_BACK: BilingualLabel(en="recall (13)", vi="yêu cầu thu hồi (13)"),
     ChangeKind.REMOVAL: BilingualLabel(
         en="removal from the recipients", vi="yêu cầu loại khỏi danh sách nơi nhận"
     ),
@@ -119,7 +119,7 @@ def summarize_withdrawal(state: DocumentState | None, lang: Lang) -> str | None:
     if state is None:
         return None
     is_recall = state.outcome in {DocumentOutcome.RECALLED, DocumentOutcome.PARTLY_RECALLED}
-    outcomes = {request.outcome for request in _list_withdrawals(state)} if is_recall else set()
+    outcomes = {request.outcome for request, _ in _list_withdrawals(state)} if is_recall else set()
     if outcomes & {*UNANSWERED_OUTCOMES, ChangeOutcome.REFUSED}:
         return _RECALL_REQUESTED.in_language(lang).format(_count_answers(state, lang))
     return describe_withdrawal(state.outcome, lang)
@@ -134,16 +134,14 @@ def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
         if answers := _count_answers(state, lang):
             sentences.append(_ANSWER_COUNTS.in_language(lang).format(answers))
     # An office that an update has removed is not counted, unless it still has the document.
-    receptions = [
-        recipient.reception
-        for recipient in state.recipients
-        if recipient.is_wanted
-        or recipient.reception is not ReceptionState.RECALLED
-        or state.outcome is not DocumentOutcome.IN_FORCE
-    ]
-    received = receptions.count(ReceptionState.RECEIVED)
-    sentences.append(_RECEIVED_COUNT.in_language(lang).format(received, len(receptions)))
-    if unknown := receptions.count(ReceptionState.UNKNOWN):
+    receptions = Counter[ReceptionState]()
+    for recipient in state.recipients:
+        is_removed = not recipient.is_wanted and recipient.reception is ReceptionState.RECALLED
+        if not (is_removed and state.outcome is DocumentOutcome.IN_FORCE):
+            receptions[recipient.reception] += recipient.count
+    received = receptions[ReceptionState.RECEIVED]
+    sentences.append(_RECEIVED_COUNT.in_language(lang).format(received, receptions.total()))
+    if unknown := receptions[ReceptionState.UNKNOWN]:
         sentences.append(_UNKNOWN_COUNT.in_language(lang).format(unknown))
     sentences += describe_versions(state, lang) + describe_gaps(state, lang)
     if state.outcome not in {DocumentOutcome.RECALLED, DocumentOutcome.REPLACED}:
@@ -180,13 +178,18 @@ def describe_recipient(recipient: RecipientState, state: DocumentState, lang: La
     return "; ".join(_iter_recipient_phrases(recipient, state, lang))
 
 
-def group_recipients(state: DocumentState, lang: Lang) -> list[tuple[str, list[str]]]:
-    """Return each distinct line of :func:`describe_recipient` with its addresses, largest first."""
+def group_recipients(state: DocumentState, lang: Lang) -> list[tuple[str, list[str], int]]:
+    """Return each distinct line of :func:`describe_recipient` with its addresses and their number.
+
+    The largest group comes first.
+    """
     groups: dict[str, list[str]] = {}
+    counts = Counter[str]()
     for recipient in state.recipients:
         text = describe_recipient(recipient, state, lang)
         groups.setdefault(text, []).append(recipient.addresses[0])
-    return sorted(groups.items(), key=lambda group: -len(group[1]))
+        counts[text] += recipient.count
+    return [(text, groups[text], count) for text, count in counts.most_common()]
 
 
 def _iter_recipient_phrases(
@@ -269,19 +272,20 @@ def describe_serialized_state(
     return describe_withdrawal(DocumentOutcome(document["outcome"]), lang), lines
 
 
-def _list_withdrawals(state: DocumentState) -> list[RequestState]:
-    """Return each recipient's last request among those that determine the document's outcome."""
+def _list_withdrawals(state: DocumentState) -> list[tuple[RequestState, int]]:
+    """Return each recipient's last request among those that decide the outcome, and its count."""
     changes = {package.id for package in state.withdrawals}
     return [
-        requests[-1]
+        (requests[-1], recipient.count)
         for recipient in state.recipients
         if (requests := [r for r in recipient.requests if r.package_id in changes])
     ]
 
 
 def _count_answers(state: DocumentState, lang: Lang) -> str:
-    requests = sorted(_list_withdrawals(state), key=lambda r: list(ChangeOutcome).index(r.outcome))
-    counts = Counter(_describe_answer(_serialize_request(request), lang) for request in requests)
+    order, counts = list(ChangeOutcome), Counter[str]()
+    for request, count in sorted(_list_withdrawals(state), key=lambda r: order.index(r[0].outcome)):
+        counts[_describe_answer(_serialize_request(request), lang)] += count
     return ", ".join(f"{count} {text}" for text, count in counts.items())
 
 

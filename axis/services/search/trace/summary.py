@@ -47,12 +47,17 @@ def name_delivery_state(state: DeliveryState, cause: str | None, lang: Lang) -> 
 
 
 def count_state_names(
-    deliveries: Iterable[Delivery], order: Iterable[DeliveryState], lang: Lang
+    deliveries: Iterable[Delivery],
+    order: Iterable[DeliveryState],
+    lang: Lang,
+    count_of: Callable[[Delivery], int] = lambda _: 1,
 ) -> list[tuple[DeliveryState, str, int]]:
     """Count deliveries by the names of their states, in the given order of states."""
-    counts = Counter(
-        (d.state, name_delivery_state(d.state, d.held_reason, lang)) for d in deliveries
-    )
+    counts = Counter[tuple[DeliveryState, str]]()
+    for each in deliveries:
+        counts[each.state, name_delivery_state(each.state, each.held_reason, lang)] += count_of(
+            each
+        )
     return [(s, name, n) for state in order for (s, name), n in counts.items() if s is state]
 
 

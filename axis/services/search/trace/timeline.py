@@ -63,7 +63,7 @@ EVENT_TEXTS: Final[Mapping[LedgerEvent, BilingualText]] = {
         en="delivery to {to} held: {why}", vi="tạm giữ văn bản gửi {to}: {why}"
     ),
     LedgerEvent.CONSIGNMENT_RELEASED: BilingualText(
-        en="released for delivery to {to}", vi="đã cho chuyển tiếp đến {to}"
+        en="released for delivery to {to}", vi="đã cho gửi tiếp đến {to}"
     ),
     LedgerEvent.CONTENT_FETCH: BilingualText(
         en="fetched by the system serving {to}", vi="hệ thống của {to} đã tải về"
@@ -186,7 +186,7 @@ REQUEST_KIND_LABELS: Final[Mapping[str, BilingualText]] = {
         vi="thu hồi do cơ quan không còn thuộc danh sách nơi nhận",
     ),
     "replace": BilingualText(en="replacement", vi="thay thế văn bản"),
-    "take-back": BilingualText(en="recall (13)", vi="lấy lại văn bản (13)"),
+    "take-back": BilingualText(en="recall (13)", vi="thu hồi văn bản (13)"),
 }
 
 

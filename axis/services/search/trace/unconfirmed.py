@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from uuid import UUID
@@ -30,7 +30,11 @@ class DeliveryLateness:
 
 
 def compute_lateness(
-    deliveries: Iterable[Delivery], settings: Settings, *, now: datetime
+    deliveries: Iterable[Delivery],
+    settings: Settings,
+    *,
+    now: datetime,
+    count_of: Callable[[Delivery], int] = lambda _: 1,
 ) -> DeliveryLateness | None:
     """Count the overdue deliveries and find the earliest confirmation deadline.
 
@@ -38,11 +42,12 @@ def compute_lateness(
     """
     deadlines = DeliveryDeadlines.from_settings(settings)
     due = [
-        deadlines.compute_deadline(delivery.lane, delivery.routed_at)
+        (deadlines.compute_deadline(delivery.lane, delivery.routed_at), count_of(delivery))
         for delivery in deliveries
         if delivery.state not in FINAL_STATES
     ]
-    return DeliveryLateness(late=sum(at <= now for at in due), due_at=min(due)) if due else None
+    late = sum(count for at, count in due if at <= now)
+    return DeliveryLateness(late=late, due_at=min(due)[0]) if due else None
 
 
 def explain_unconfirmed_deliveries(
