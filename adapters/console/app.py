@@ -1,7 +1,8 @@
 """The console's ASGI application, which authenticates users and routes requests to pages.
 
 Page handlers are plain functions that take a request. They run in the console's own threads, so
-that a slow search does not slow down the APIs for systems. Errors are turned into error pages.
+that a slow search does not slow down the APIs for systems. An account uses one of them for its
+pages and one for its forms, and signing in has other threads. Errors are turned into error pages.
 """
 
 from __future__ import annotations
@@ -67,6 +68,8 @@ class ConsoleApp:
             limits, installation.settings.console.signin_rate, installation.read_access_key
         )
         self._threads = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console")
+        self._signin = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console sign-in")
+        #: for the short tasks that pages wait for: checks of sessions, and the access log
         self._recorder = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console record")
         patience_s = installation.settings.gateway.body_s
         self._downloads = DownloadSender(patience_s=patience_s)
@@ -183,22 +186,24 @@ class ConsoleApp:
             raise AxisError(
                 "http.method", expected=", ".join(sorted(page.methods)), got=request.method[:20]
             )
+        ticket, run = get_ticket(scope), asyncio.get_running_loop().run_in_executor
+        patience_s = self._installation.settings.gateway.body_s
         if method == "POST":
             require_same_origin(scope)
-            patience_s = self._installation.settings.gateway.body_s
-            if page.has_files:  # large requests are read only from users who may send them
-                await asyncio.get_running_loop().run_in_executor(
-                    self._threads, self._authorize, page, request
-                )
-                request.form, request.files = await read_form_with_files(
-                    scope, receive, patience_s=patience_s
-                )
-            else:
+            if not page.has_files:
                 request.form = await read_form(scope, receive, patience_s=patience_s)
-        await get_ticket(scope).enter(WorkKind.CONSOLE)
+        await ticket.enter(WorkKind.SIGNIN)
         if page.is_public:
-            return await self._run_in_thread(self._handle_public_page, page, request)
-        return await self._run_in_thread(self._handle_protected_page, page, request)
+            return await run(self._signin, self._handle_public_page, page, request)
+        user = await run(self._recorder, self._authorize, page, request)
+        if method == "POST" and page.has_files:  # only for users who may send them
+            ticket.leave()
+            request.form, request.files = await read_form_with_files(
+                scope, receive, patience_s=patience_s
+            )
+        ticket.system_id = f"{method} {user.name}"
+        await ticket.enter(WorkKind.CONSOLE)
+        return await run(self._threads, self._handle_protected_page, page, request)
 
     def _handle_public_page(
         self, page: PageRoute, request: ConsoleRequest
@@ -228,8 +233,9 @@ class ConsoleApp:
     def _handle_protected_page(
         self, page: PageRoute, request: ConsoleRequest
     ) -> ConsoleResponse | FileDownload:
-        user = self._authorize(page, request)
+        user = request.person
         if request.method == "POST":
+            user = self._authorize(page, request)  # the session may have ended during the wait
             require_csrf_token(user.secret, request.text("form"))
             if request.path == "/account":  # this form checks the current password
                 self._count_attempt(request, user.name)
@@ -251,12 +257,6 @@ class ConsoleApp:
         if request.recorded is not None:
             request.recorded.result()  # no response without an access log entry
         return response
-
-    async def _run_in_thread(
-        self, handler: object, page: PageRoute, request: ConsoleRequest
-    ) -> ConsoleResponse | FileDownload:
-        loop = asyncio.get_running_loop()
-        return await loop.run_in_executor(self._threads, handler, page, request)  # type: ignore[arg-type]
 
     def _switch_language(self, request: ConsoleRequest) -> ConsoleResponse:
         """Store the chosen language in a cookie and redirect to the same page."""

@@ -53,7 +53,8 @@ class WorkKind(StrEnum):
 
     SUBMISSION = "submission"
     URGENT = "urgent"  #: requests about deliveries in the express lane
-    CONSOLE = "console"
+    CONSOLE = "console"  #: a page for an account, which counts as a system
+    SIGNIN = "signin"  #: a public page of the console, or the check of a session
     PACKAGE = "package"  #: the step of a request that works on a whole package
     SCAN = "scan"  #: the step of a request that goes through the whole directory
     BULK = "bulk"  #: a request with more than ``MAX_ITEMS_PER_PLACE`` items
@@ -68,7 +69,8 @@ class WorkShare:
 
     def __init__(self, kind: WorkKind, places: int, transfers: int) -> None:
         self.kind, self.free, self.free_transfers = kind, places, transfers
-        is_slow, queue = kind in _SLOW_STEPS, (places * QUEUED_PER_PLACE, MAX_QUEUED_S)
+        is_slow = kind in (*_SLOW_STEPS, WorkKind.CONSOLE)
+        queue = (places * QUEUED_PER_PLACE, MAX_QUEUED_S)
         self._max_queued, self._max_queued_s = _PACKAGE_QUEUE if is_slow else queue
         own = 1 if is_slow else places - places // 4, transfers - transfers // 4
         self.by_system = defaultdict[str, WorkShare](lambda: WorkShare(kind, *own))
@@ -174,6 +176,7 @@ def create_shares(settings: GatewaySettings) -> dict[WorkKind, WorkShare]:
         WorkKind.SUBMISSION: (working, settings.submitting),
         WorkKind.URGENT: (working // 2, downloads // 2),
         WorkKind.CONSOLE: (working // 4, downloads // 4),
+        WorkKind.SIGNIN: (working // 4, downloads // 4),
         **dict.fromkeys(_SLOW_STEPS, (MAX_OPEN_PACKAGES, 0)),
     }
     return {kind: WorkShare(kind, max(1, n), max(1, m)) for kind, (n, m) in sizes.items()}

@@ -46,7 +46,7 @@ async def test_no_number_of_unfinished_requests_holds_up_another_system(seed):
     shares = create_shares(
         GatewaySettings(working=working, downloads=transfers, submitting=transfers)
     )
-    kinds = [kind for kind in WorkKind if kind is not WorkKind.CONSOLE]
+    kinds = [kind for kind in WorkKind if kind not in (WorkKind.CONSOLE, WorkKind.SIGNIN)]
 
     async def produce(is_endless):
         yield await asyncio.Event().wait() if is_endless else b"piece"
