@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 import shutil
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 from weakref import WeakValueDictionary
 
 from starlette.types import Receive, Send
@@ -23,8 +24,10 @@ from adapters.web.response import (
 )
 from axis.errors import AxisError, FaultCategory
 
-#: Maximum number of files that one process prepares concurrently. Pages use other threads.
-PREPARE_THREADS: Final = 2
+#: A file that takes longer than this (s) is a long job. Only so many accounts may have one at a
+#: time, so that small files always find a place and most of the processor.
+SHORT_JOB_S: Final = 10
+MAX_LONG_JOBS: Final = 2
 #: Maximum number of downloads that are queued, being prepared or being sent in one process.
 MAX_DOWNLOADS: Final = 8
 #: The same for existing files, such as the installer, which have places of their own.
@@ -33,11 +36,13 @@ MAX_STATIC_DOWNLOADS: Final = 32
 MAX_ACCOUNT_DOWNLOADS: Final = 2
 _RETRY_AFTER_S: Final = 30
 _CHUNK_BYTES: Final = 256 * 1024
+#: The errors whose page names the equivalent command.
+_LIMIT_CODES: Final = frozenset({"export.too-large", "download.too-slow", "download.busy"})
 
 ErrorRenderer = Callable[[Exception], ConsoleResponse]
 
 
-@dataclass
+@dataclass(eq=False)
 class _AccountShare:
     """The number of an account's downloads, and its turn to prepare a file."""
 
@@ -51,8 +56,9 @@ class DownloadSender:
     def __init__(self, *, patience_s: float, places: int = MAX_DOWNLOADS) -> None:
         """Initialize the sender. A client that reads nothing for ``patience_s`` is dropped."""
         self._patience_s = patience_s
-        self._threads = ThreadPoolExecutor(PREPARE_THREADS, thread_name_prefix="console download")
+        self._threads = ThreadPoolExecutor(places, thread_name_prefix="console download")
         self._free = places
+        self._long_jobs: list[_AccountShare] = []
         self._shares = WeakValueDictionary[str, _AccountShare]()
 
     async def send(
@@ -78,10 +84,14 @@ class DownloadSender:
         prepared = asyncio.create_task(self._prepare(download, job, render_error, share))
         disconnected = asyncio.create_task(_wait_for_disconnect(receive))
         try:
-            await asyncio.wait((prepared, disconnected), return_when=asyncio.FIRST_COMPLETED)
-            if disconnected.done():
+            result: Path | ConsoleResponse
+            if refusal := await self._wait_for_either((prepared, disconnected), share):
+                job.cancelled.set()
+                result = await asyncio.to_thread(_render_refusal, download, refusal, render_error)
+            elif disconnected.done():
                 return
-            result = prepared.result()
+            else:
+                result = prepared.result()
             if isinstance(result, ConsoleResponse):
                 await result.send(send, with_body=with_body)
                 return
@@ -101,6 +111,22 @@ class DownloadSender:
                 prepared.add_done_callback(lambda _: self._release(job, share))
             else:
                 self._release(job, share)
+
+    async def _wait_for_either(
+        self, tasks: Collection[asyncio.Task[Any]], share: _AccountShare
+    ) -> AxisError | None:
+        """Wait until a task ends, or return why the file must not take any longer."""
+        wait = partial(asyncio.wait, tasks, return_when=asyncio.FIRST_COMPLETED)
+        if (await wait(timeout=SHORT_JOB_S))[0]:
+            return None
+        if len(set(self._long_jobs) - {share}) >= MAX_LONG_JOBS:
+            return AxisError("download.busy", retry_after_s=_RETRY_AFTER_S)
+        self._long_jobs.append(share)
+        try:
+            done, _ = await wait(timeout=DownloadJob.max_seconds - SHORT_JOB_S)
+        finally:
+            self._long_jobs.remove(share)
+        return None if done else AxisError("download.too-slow", seconds=DownloadJob.max_seconds)
 
     async def _prepare(
         self,
@@ -142,8 +168,17 @@ def _prepare_file(
         if job.cancelled.is_set():
             return ConsoleResponse()  # nobody is waiting for it
         if isinstance(error, AxisError) and error.fault is FaultCategory.INPUT:
-            return (download.render_error or render_error)(error)
+            return _render_refusal(download, error, render_error)
         return render_error(error)
+
+
+def _render_refusal(
+    download: FileDownload, error: AxisError, render_error: ErrorRenderer
+) -> ConsoleResponse:
+    if error.code in _LIMIT_CODES:
+        facts: dict[str, Any] = {**error.facts, "equivalent": download.command}
+        error = AxisError(error.code, **facts)
+    return (download.render_error or render_error)(error)
 
 
 async def _wait_for_disconnect(receive: Receive) -> None:

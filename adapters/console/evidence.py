@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import Final
 
@@ -57,4 +58,6 @@ def download_evidence(visit: ConsoleRequest) -> FileDownload:
             )
         return path
 
-    return FileDownload(prepare=prepare, media="application/zip")
+    words = ["evidence", "make", package_id, "--output", f"chung-cu-{name}.zip", "--why", why]
+    command = shlex.join(["axis", *words])
+    return FileDownload(prepare=prepare, media="application/zip", command=command)

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 from typing import Final
 
-from adapters.console.downloads.writers import MAX_PREPARATION_S
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import (
@@ -22,7 +20,7 @@ from axis.services.ledger.log_tiles import open_log_tiles
 from axis.services.ledger.signing import get_log_origin, load_ledger_key
 from axis.services.ledger.status import get_ledger_status
 
-#: The largest copy that can safely be packed within ``MAX_PREPARATION_S``.
+#: The largest copy that can safely be packed within the time of a download.
 MAX_COPY_ENTRIES: Final = 2_000_000
 
 
@@ -62,23 +60,20 @@ def download_copy(visit: ConsoleRequest) -> FileDownload:
     requested = _get_requested_log(visit)
     signed = get_latest_checkpoint(engine, requested)
     chosen = [signed] if requested else list_latest_checkpoints(engine)
-    log, deadline = signed.log, time.monotonic() + MAX_PREPARATION_S
+    log = signed.log
     if sum(each.size for each in chosen) > MAX_COPY_ENTRIES:
         raise AxisError("download.ledger-too-large", log=log)
 
     def prepare(job: DownloadJob) -> Path:
-        def check_limits(_done: int, _total: int) -> None:
-            job.raise_if_cancelled()
-            if time.monotonic() > deadline:
-                raise AxisError("download.ledger-too-large", log=log)
-
         path = job.folder / (f"so-cai-{log}.zip" if requested else "so-cai.zip")
         source, *earlier = (open_log_tiles(engine, settings, each.log) for each in chosen)
         key, receipts = load_ledger_key(engine, settings, log), load_gap_receipts(engine, settings)
-        export_zip(source, path, key, receipts, log=log, progress=check_limits, earlier=earlier)
+        progress = job.raise_if_cancelled
+        export_zip(source, path, key, receipts, log=log, progress=progress, earlier=earlier)
         return path
 
-    return FileDownload(prepare=prepare, media="application/zip")
+    command = "axis ledger export --output ledger.zip" + f" --log {log}" * bool(requested)
+    return FileDownload(prepare=prepare, media="application/zip", command=command)
 
 
 def _get_requested_log(visit: ConsoleRequest) -> int | None:

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import base64
-import binascii
 import json
-from collections.abc import Iterator
+import shlex
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -35,9 +34,9 @@ from axis.errors import AxisError, FaultCategory
 from axis.services.accounts.access_lists import ListRecorder, get_row_id
 from axis.services.search.queries import (
     MAX_COUNTED_MATCHES,
-    DocumentSearchResult,
     SearchCursor,
     SearchQuery,
+    count_result_rows,
     iter_search_results,
     search_documents,
 )
@@ -128,22 +127,43 @@ def download_results(visit: ConsoleRequest) -> FileDownload:
     name = f"{visit.say('van-ban', 'documents')}-{visit.now.astimezone(VIETNAM_TIMEZONE):%Y-%m-%d}"
 
     def prepare(job: DownloadJob) -> Path:
-        def iter_batches() -> Iterator[list[DocumentSearchResult]]:
-            engine, unrouted = resolver.engine, resolver.unrouted
-            for batch in iter_search_results(engine, query, unrouted, also_words=also_words):
-                job.raise_if_cancelled()
-                yield batch
-
+        search = (resolver.engine, query, resolver.unrouted)
+        job.check_rows(
+            count_result_rows(
+                *search, also_words=also_words, by_recipient=by_recipient, most=job.max_rows
+            )
+        )
         reporter, path = create_reporter(resolver), job.folder / f"{name}.{form}"
-        rows = iter_result_rows(reporter, iter_batches(), query, by_recipient=by_recipient)
-        rows = recorder.iter_rows(rows, get_row_id)
+        batches = iter_search_results(*search, also_words=also_words)
+        rows = job.iter_rows(iter_result_rows(reporter, batches, query, by_recipient=by_recipient))
+        rows = job.iter_rows(recorder.iter_rows(rows, get_row_id))
         with path.open("wb") as file:
             write_result_file(
                 file, rows, query, form=form, by_recipient=by_recipient, lang=visit.lang
             )
         return path
 
-    return FileDownload(prepare=prepare, media=MEDIA_TYPES[form])
+    words = ["--by", "recipient"] * by_recipient + ["--output", f"{name}.{form}"]
+    command = _build_command(visit, query, words)
+    return FileDownload(prepare=prepare, media=MEDIA_TYPES[form], command=command)
+
+
+def _build_command(visit: ConsoleRequest, query: SearchQuery, words: list[str]) -> str:
+    """Return the command that selects the same documents, within what the account may read."""
+    options = {name: visit.texts(name, most=255) for name in FILTER_FIELDS}
+    options["recipient"] += options.pop("receiver")
+    options["until"] = options["until"] or visit.texts("to")
+    options["urgency"] += ["urgent"] * len(options.pop("urgent"))
+    options["document"] += [] if query.text else visit.texts("q")
+    if visit.scope:
+        options["branch"].append(visit.scope.province.code)
+    elif office := visit.person.office_id:
+        name = make_office_lookup_by_id(get_current_directory(visit), visit.now)
+        options["office"].append(name(office).code)
+    if not (query.text or any(options.values())):
+        options["from"] = ["1970-01-01"]
+    given = [f"--{name}={value}" for name, values in options.items() for value in values]
+    return shlex.join(["axis", "search", *given, *words, *["--", query.text] * bool(query.text)])
 
 
 def _parse_query(visit: ConsoleRequest) -> SearchQuery:

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final
+from typing import ClassVar, Final, TypeVar
 
 from starlette.types import Send
 
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 
+_Row = TypeVar("_Row")
+
+#: The limits of a download. The supplied reverse proxy waits 120 s for the first byte.
+MAX_ROWS: Final = 100_000
+MAX_PREPARATION_S: Final = 100
 #: Only the console's own resources may be loaded or run, and forms go only to the console.
 CONTENT_SECURITY_POLICY: Final = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
@@ -61,20 +66,36 @@ class ConsoleResponse:
 
 
 class DownloadCancelledError(Exception):
-    """The client disconnected while its file was being prepared."""
+    """Nobody waits for a file any more."""
 
 
 @dataclass(frozen=True, slots=True)
 class DownloadJob:
-    """The temporary folder and the cancellation flag of a file that is being prepared."""
+    """The temporary folder and the limits of a file that is being prepared, whatever its kind."""
+
+    max_rows: ClassVar[int] = MAX_ROWS
+    max_seconds: ClassVar[int] = MAX_PREPARATION_S
 
     folder: Path  #: private and empty; deleted when the response ends
+    #: set when the client disconnects, or the file is refused for the time that it takes
     cancelled: threading.Event = field(default_factory=threading.Event)
 
-    def raise_if_cancelled(self) -> None:
-        """Stop the preparation if the client has disconnected. Call this between batches."""
+    def raise_if_cancelled(self, *_progress: int) -> None:
+        """Stop the preparation if the job is cancelled. This can be a progress callback."""
         if self.cancelled.is_set():
             raise DownloadCancelledError
+
+    def check_rows(self, count: int) -> None:
+        """Raise ``export.too-large`` if the file has too many rows."""
+        if count > self.max_rows:
+            raise AxisError("export.too-large", limit=self.max_rows)
+
+    def iter_rows(self, rows: Iterable[_Row]) -> Iterator[_Row]:
+        """Yield the rows of the file, until they exceed the limit or the job is cancelled."""
+        for count, row in enumerate(rows, start=1):
+            self.raise_if_cancelled()
+            self.check_rows(count)
+            yield row
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,6 +108,7 @@ class FileDownload:
 
     prepare: Callable[[DownloadJob], Path]
     media: str
+    command: str = ""  #: writes the same file without the job's limits
     headers: tuple[tuple[str, str], ...] = ()
     #: renders an input error of ``prepare``, for example in the form; default: the error page
     render_error: Callable[[AxisError], ConsoleResponse] | None = None

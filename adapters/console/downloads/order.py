@@ -131,7 +131,7 @@ def read_file_order(visit: ConsoleRequest, kind: FileKind) -> FileOrder:
         if by == "auto":
             by = "office" if scope else "province"
         length = PeriodKind(_read_choice(visit, "period", tuple(PeriodKind)))
-        period = get_period_containing(length, _require_date(visit, "day"))
+        period = get_period_containing(length, _require_days(visit, "day", "day")[0])
         return FileOrder(
             kind=kind,
             form=form,
@@ -141,7 +141,7 @@ def read_file_order(visit: ConsoleRequest, kind: FileKind) -> FileOrder:
             period=period,
             by=by,
         )
-    first, last = _require_date(visit, "from"), _require_date(visit, "until")
+    first, last = _require_days(visit, "from", "until")
     if kind is FileKind.AUDIT_EXPORT:
         why = _require_reason(visit)
         return _add_export_filter(
@@ -192,11 +192,11 @@ def _read_choice(visit: ConsoleRequest, name: str, known: tuple[str, ...]) -> st
     return visit.get_choice(name, known) or known[0]
 
 
-def _require_date(visit: ConsoleRequest, name: str) -> date:
-    day = visit.get_date(name)
-    if day is None:
-        raise AxisError("http.parameter", name=name, reason="YYYY-MM-DD")
-    return day
+def _require_days(visit: ConsoleRequest, since: str, until: str) -> tuple[date, date]:
+    first, last = visit.get_days(since, until)
+    if first is None or last is None:
+        raise AxisError("http.parameter", name=until if first else since, reason="YYYY-MM-DD")
+    return first, last
 
 
 def _require_reason(visit: ConsoleRequest) -> str:

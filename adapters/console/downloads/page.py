@@ -14,13 +14,13 @@ from adapters.console.downloads.order import (
     FileKind,
     read_file_order,
 )
-from adapters.console.downloads.writers import MAX_PREPARATION_S, MAX_ROWS, write_ordered_file
+from adapters.console.downloads.writers import write_ordered_file
 from adapters.console.naming import get_current_directory
 from adapters.console.next_steps import get_error_message
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.gateway.refusals import get_http_status
-from adapters.web.response import ConsoleResponse, FileDownload
+from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload
 from axis import VIETNAM_TIMEZONE
 from axis.directory.scope import list_provinces
 from axis.errors import AxisError, FaultCategory
@@ -32,8 +32,6 @@ MEDIA_TYPES: Final = {
 }
 #: The page's script reads this cookie to learn that the file has arrived.
 _READY_COOKIE: Final = "axis-download"
-#: The errors for which the page names the equivalent command.
-_LIMIT_CODES: Final = frozenset({"export.too-large", "download.too-slow"})
 
 
 def handle_downloads_page(visit: ConsoleRequest) -> ConsoleResponse | FileDownload:
@@ -51,7 +49,8 @@ def handle_downloads_page(visit: ConsoleRequest) -> ConsoleResponse | FileDownlo
         prepare=partial(write_ordered_file, visit, order),
         media="application/zip" if kind is FileKind.AUDIT_EXPORT else MEDIA_TYPES[order.form],
         headers=(visit.build_cookie(_READY_COOKIE, kind, lives_s=60, is_for_scripts=True),),
-        render_error=partial(_render_forms, visit, submitted=kind, command=order.command),
+        command=order.command,
+        render_error=partial(_render_forms, visit, submitted=kind),
     )
 
 
@@ -60,7 +59,6 @@ def _render_forms(
     error: AxisError | None = None,
     *,
     submitted: FileKind | None = None,
-    command: str = "",
 ) -> ConsoleResponse:
     """Render the page. A form that was refused keeps its values and shows the error."""
     today = visit.now.astimezone(VIETNAM_TIMEZONE).date()
@@ -75,12 +73,11 @@ def _render_forms(
         submitted=submitted,
         refusal=refusal,
         message=get_error_message(visit, refusal) if refusal else "",
-        command=command if refusal and refusal.code in _LIMIT_CODES else "",
         provinces=[] if visit.scope else list_provinces(get_current_directory(visit), visit.now),
         formats=FORMATS,
         groupings=GROUPINGS,
         max_days=MAX_DAYS,
-        max_rows=MAX_ROWS,
-        max_seconds=MAX_PREPARATION_S,
+        max_rows=DownloadJob.max_rows,
+        max_seconds=DownloadJob.max_seconds,
         reason_lengths=(MIN_REASON_LENGTH, MAX_REASON_LENGTH),
     )

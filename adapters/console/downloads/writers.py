@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import shutil
-import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -12,44 +11,30 @@ from adapters.console.downloads.order import FileKind, FileOrder
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import DownloadJob
-from axis.errors import AxisError
 from axis.services.audit.archive.create import create_audit_file
 from axis.services.audit.archive.plan import AuditOrder
 from axis.services.audit.export import export_audit_rows
-from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.period_report import create_audit_report
 from axis.services.installation.resources import open_audit_database
 from axis.services.reports.creation import create_period_report
 from axis.services.reports.rendering import ReportFormat
 from axis.services.reports.scope import ReportGrouping
-from axis.services.reports.statistics.feed import Row, StatisticsGrouping, stream_hourly_statistics
+from axis.services.reports.statistics.feed import StatisticsGrouping, stream_hourly_statistics
 from axis.services.reports.statistics.files import write_statistics_file
-
-#: Maximum number of rows of the statistics and of an audit export.
-MAX_ROWS: Final = 100_000
-#: Maximum time to read the rows of these files. The supplied reverse proxy waits for 120 s.
-MAX_PREPARATION_S: Final = 100
 
 
 def write_ordered_file(visit: ConsoleRequest, order: FileOrder, job: DownloadJob) -> Path:
     """Write a file into the job's folder and return its path.
 
     Raises:
-        AxisError: ``export.too-large``, ``download.too-slow``: the file exceeds the limits above.
+        AxisError: ``export.too-large``: the file has too many rows.
         AxisError: the service refuses the order or the account.
     """
-    deadline = time.monotonic() + MAX_PREPARATION_S
-
-    def check_progress(done: int, total: int) -> None:
-        job.raise_if_cancelled()
-        if time.monotonic() > deadline:
-            raise AxisError("download.too-slow", seconds=MAX_PREPARATION_S)
-
     path = job.folder / f"{order.stem}.{order.form}"
-    return _WRITERS[order.kind](visit, order, path, check_progress)
+    return _WRITERS[order.kind](visit, order, path, job)
 
 
-def _write_report(visit: ConsoleRequest, order: FileOrder, path: Path, _: ProgressCallback) -> Path:
+def _write_report(visit: ConsoleRequest, order: FileOrder, path: Path, _: DownloadJob) -> Path:
     assert order.period is not None  # noqa: S101  every order of this kind has one
     content = create_period_report(
         visit.installation.engine,
@@ -66,7 +51,7 @@ def _write_report(visit: ConsoleRequest, order: FileOrder, path: Path, _: Progre
 
 
 def _write_statistics(
-    visit: ConsoleRequest, order: FileOrder, path: Path, progress: ProgressCallback
+    visit: ConsoleRequest, order: FileOrder, path: Path, job: DownloadJob
 ) -> Path:
     engine, by = visit.installation.engine, StatisticsGrouping(order.by)
     since, until = order.bounds
@@ -77,12 +62,12 @@ def _write_statistics(
         until=until,
         by=by,
         offices=order.scope,
-        progress=progress,
+        progress=job.raise_if_cancelled,
     )
     write_statistics_file(
         engine,
         path,
-        _limit_rows(rows),
+        job.iter_rows(rows),
         form=order.form,
         by=by,
         period=(since, until),
@@ -93,15 +78,8 @@ def _write_statistics(
     return path
 
 
-def _limit_rows(rows: Iterator[Row]) -> Iterator[Row]:
-    for count, row in enumerate(rows, start=1):
-        if count > MAX_ROWS:
-            raise AxisError("export.too-large", limit=MAX_ROWS)
-        yield row
-
-
 def _write_audit_report(
-    visit: ConsoleRequest, order: FileOrder, path: Path, _: ProgressCallback
+    visit: ConsoleRequest, order: FileOrder, path: Path, _: DownloadJob
 ) -> Path:
     with open_audit_database(visit.installation.settings, visit.installation.engine) as engine:
         content = create_audit_report(
@@ -121,11 +99,12 @@ def _write_audit_report(
 
 
 def _write_audit_export(
-    visit: ConsoleRequest, order: FileOrder, path: Path, progress: ProgressCallback
+    visit: ConsoleRequest, order: FileOrder, path: Path, job: DownloadJob
 ) -> Path:
     """Write the audit file, or an export in one format, whose folder is packed into a ZIP file."""
     assert order.choice is not None  # noqa: S101  every order of this kind has one
     settings, folder = visit.installation.settings, path.with_name(order.stem)
+    progress = job.raise_if_cancelled
     with open_audit_database(settings, visit.installation.engine) as engine:
         if order.form == "zip":
             wanted = AuditOrder(
@@ -135,7 +114,7 @@ def _write_audit_export(
                 lang=visit.lang,
                 after=order.after,
                 references=order.references,
-                max_rows=MAX_ROWS,
+                max_rows=job.max_rows,
             )
             create_audit_file(engine, settings, path, wanted, now=visit.now, progress=progress)
             return path
@@ -149,7 +128,7 @@ def _write_audit_export(
             now=visit.now,
             lang=visit.lang,
             who=visit.person.name,
-            max_rows=MAX_ROWS,
+            max_rows=job.max_rows,
             progress=progress,
             # People open a workbook on its own, so its name must say what it is.
             stem=folder.name if order.form == "xlsx" else "part",
@@ -158,7 +137,7 @@ def _write_audit_export(
 
 
 _WRITERS: Final[
-    Mapping[FileKind, Callable[[ConsoleRequest, FileOrder, Path, ProgressCallback], Path]]
+    Mapping[FileKind, Callable[[ConsoleRequest, FileOrder, Path, DownloadJob], Path]]
 ] = {
     FileKind.REPORT: _write_report,
     FileKind.STATISTICS: _write_statistics,

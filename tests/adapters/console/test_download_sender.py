@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 from starlette.types import Message
 
-from adapters.console.download_sender import MAX_DOWNLOADS, PREPARE_THREADS, DownloadSender
+from adapters.console import download_sender
+from adapters.console.download_sender import MAX_DOWNLOADS, MAX_LONG_JOBS, DownloadSender
 from adapters.gateway.refusals import as_refusal
 from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload
 from axis.errors import AxisError
@@ -91,8 +93,7 @@ async def test_downloads_are_limited_and_disconnecting_cancels_them() -> None:
     *admitted, refused = (Client(sender, producer.download) for _ in range(MAX_DOWNLOADS + 1))
     await refused.finished
     assert refused.chunks == [b"http.too-many"]
-    await wait_until(lambda: len(producer.jobs) >= PREPARE_THREADS)
-    assert len(producer.jobs) == PREPARE_THREADS
+    await wait_until(lambda: len(producer.jobs) == MAX_DOWNLOADS)
     for client in admitted:
         client.gone.set()
         await client.finished
@@ -101,6 +102,38 @@ async def test_downloads_are_limited_and_disconnecting_cancels_them() -> None:
     later = Client(sender, Producer().download)
     await later.finished
     assert b"".join(later.chunks) == CONTENT
+
+
+async def test_long_jobs_leave_room_for_a_small_file(monkeypatch) -> None:
+    monkeypatch.setattr(download_sender, "SHORT_JOB_S", 0.01)
+    sender, producer = DownloadSender(patience_s=30), Producer(released=False)
+    clients = [Client(sender, producer.download, account=str(n)) for n in range(MAX_DOWNLOADS)]
+    await wait_until(lambda: sum(not c.finished.done() for c in clients) == MAX_LONG_JOBS)
+    assert {c.chunks[0] for c in clients if c.finished.done()} == {b"download.busy"}
+    await wait_until(lambda: sender._free == MAX_DOWNLOADS - MAX_LONG_JOBS)
+    monkeypatch.undo()
+    small = Client(sender, Producer().download, account="other")
+    await small.finished
+    assert b"".join(small.chunks) == CONTENT
+    producer.released.set()
+    await asyncio.gather(*(client.finished for client in clients))
+    assert sum(b"".join(client.chunks) == CONTENT for client in clients) == MAX_LONG_JOBS
+
+
+async def test_a_file_of_any_kind_is_refused_at_the_deadline_with_its_command(monkeypatch) -> None:
+    monkeypatch.setattr(download_sender, "SHORT_JOB_S", 0)
+    monkeypatch.setattr(DownloadJob, "max_seconds", 0.01)
+    producer, errors = Producer(released=False), []
+    download = replace(
+        producer.download,
+        command="axis search",
+        render_error=lambda error: errors.append(error) or ConsoleResponse(),
+    )
+    await Client(DownloadSender(patience_s=30), download).finished
+    assert [(e.code, e.facts["equivalent"]) for e in errors] == [
+        ("download.too-slow", "axis search")
+    ]
+    await wait_until(producer.is_cleaned_up)
 
 
 async def test_client_that_stops_reading_is_dropped() -> None:

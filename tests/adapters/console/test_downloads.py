@@ -22,7 +22,7 @@ from msgspec import structs
 from pypdf import PdfReader
 from time_machine import TimeMachineFixture
 
-from adapters.console.downloads import writers
+from adapters.web.response import DownloadJob
 from axis import VIETNAM_TIMEZONE
 from axis.ledger.entry import parse_leaf
 from axis.ledger.events import LedgerEvent
@@ -281,12 +281,10 @@ def test_a_file_over_the_limit_is_refused_with_a_command_that_works(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("AXIS_HOME", console.axis.settings.home)
     monkeypatch.setenv("AXIS_DATABASE_URL", str(console.axis.engine.url))
-    monkeypatch.setattr(writers, "MAX_ROWS", 1)
+    monkeypatch.setattr(DownloadJob, "max_rows", 1)
     for file in ("statistics", "audit-export"):
         for province in ("", H41):
             page = download(client, file, province=province)
             assert page.codes == ["export.too-large"]
             words = shlex.split(page.find("//code[@class='command']/text()")[0])
             assert CliRunner().invoke(axis, words[1:]).exit_code == 0, words
-    monkeypatch.setattr(writers, "MAX_PREPARATION_S", -1)
-    assert download(client, "audit-export").codes == ["download.too-slow"]

@@ -71,11 +71,10 @@ def test_only_auditors_get_the_copy(troubles: Troubles) -> None:
         assert user.get("/ledger/checkpoint").status == user.get("/ledger/key").status == 200
 
 
-@pytest.mark.parametrize("limit", ["MAX_COPY_ENTRIES", "MAX_PREPARATION_S"])
 def test_a_log_beyond_a_limit_is_refused(
-    troubles: Troubles, monkeypatch: pytest.MonkeyPatch, limit: str
+    troubles: Troubles, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ledger, limit, -1)
+    monkeypatch.setattr(ledger, "MAX_COPY_ENTRIES", -1)
     assert troubles.users["auditor"].get("/ledger/copy").codes == ["download.ledger-too-large"]
 
 
