@@ -50,8 +50,9 @@ class HeatMapRow:
 
 def show_traffic_reports(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the traffic charts for a date range."""
-    last = visit.get_date("to") or visit.now.astimezone(VIETNAM_TIMEZONE).date()
-    first = visit.get_date("from") or last - timedelta(days=13)
+    first, last = visit.get_days("from", "to")
+    last = last or visit.now.astimezone(VIETNAM_TIMEZONE).date()
+    first = first or last - timedelta(days=13)
     if not 0 <= (last - first).days < MAX_REPORT_DAYS:
         raise AxisError(
             "http.parameter",

@@ -25,6 +25,7 @@ from axis.delivery.visibility import DocumentAccess
 from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError, Lang
 from axis.formats.days import parse_typed_date
+from axis.formats.periods import parse_days
 from axis.services.accounts.access_lists import describe_list, format_criteria, list_criteria
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
@@ -179,6 +180,27 @@ class ConsoleRequest:
         if not 1990 <= found.year <= 2200:
             raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy")
         return found
+
+    def get_days(
+        self, first: str, last: str, *, is_ahead: bool = False
+    ) -> tuple[date | None, date | None]:
+        """Return the days in the two fields of a period; see :func:`parse_days`.
+
+        Raises:
+            AxisError: ``http.parameter`` or ``selection.year``.
+        """
+        since, until = self.text(first, most=40), self.text(last, most=40)
+        try:
+            days = parse_days(since, until, self.now, is_ahead=is_ahead)
+        except AxisError as error:
+            if error.code != "selection.time":
+                raise
+            name = first if error.facts["text"] == since else last
+            raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy") from error
+        for name, day in zip((first, last), days, strict=True):
+            if day and not 1990 <= day.year <= 2200:
+                raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy")
+        return days
 
     def get_choice(self, name: str, known: Sequence[str]) -> str:
         """Return a field that must be empty or one of the allowed values.

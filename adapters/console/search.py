@@ -15,6 +15,7 @@ from adapters.console.downloads.page import MEDIA_TYPES
 from adapters.console.naming import (
     get_current_directory,
     make_office_lookup_by_code,
+    make_office_lookup_by_id,
     make_system_name_lookup,
 )
 from adapters.console.render import render_page
@@ -31,6 +32,7 @@ from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload, re
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.selection import STATE_ALIASES, STATE_NAMES_VI, SelectedState
 from axis.errors import AxisError, FaultCategory
+from axis.formats.lists import split_document_names
 from axis.services.accounts.access_lists import ListRecorder, get_row_id
 from axis.services.search.queries import (
     MAX_COUNTED_MATCHES,
@@ -171,8 +173,12 @@ def _parse_query(visit: ConsoleRequest) -> SearchQuery:
     if not set(visit.texts("state")).issubset(known):
         raise AxisError("http.parameter", name="state", reason=", ".join(known))
     # A province exchanges documents with other provinces, so it may search by their offices.
+    names = split_document_names([visit.text("q")])  # several whole numbers are alternatives
     selection = resolve_fields(
-        visit, replace(resolver, province=None), until=visit.text("to", most=40)
+        visit,
+        replace(resolver, province=None),
+        until=visit.text("to", most=40),
+        documents=names if names[1:] else (),
     )
     if selection.causes:
         raise AxisError("http.parameter", name="cause", reason="/stuck")
@@ -187,7 +193,9 @@ def _parse_query(visit: ConsoleRequest) -> SearchQuery:
         foreign = {name for name, each in sets.items() if each and not each.ids <= own}
         terms = tuple(term for term in selection.terms if term.name not in foreign)
         selection = replace(selection, terms=terms)
-    return SearchQuery(text=visit.text("q"), selection=selection, only_of=resolver.scope)
+    return SearchQuery(
+        text="" if names[1:] else names[0], selection=selection, only_of=resolver.scope
+    )
 
 
 def _widen_empty_query(query: SearchQuery) -> SearchQuery:
@@ -205,8 +213,9 @@ def _decode_cursor(text: str) -> SearchCursor | None:
         return None
     try:
         at, package_id = json.loads(base64.urlsafe_b64decode(text + "=" * (-len(text) % 4)))
-        cursor = (datetime.fromisoformat(at), UUID(package_id))
-    except (ValueError, TypeError, binascii.Error) as error:
+        cursor = (datetime.fromisoformat(at), UUID(str(package_id)))
+        cursor[0].astimezone(UTC)  # the database could not compare a time beyond the calendar
+    except (ValueError, TypeError, OverflowError, RecursionError) as error:
         raise AxisError(
             "http.parameter", name="after", reason="the pagination cursor is malformed"
         ) from error

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import Final, NamedTuple
@@ -58,7 +59,11 @@ def get_action_resolver(request: ConsoleRequest) -> SelectionResolver:
 
 
 def resolve_fields(
-    request: ConsoleRequest, resolver: SelectionResolver, *, until: str = ""
+    request: ConsoleRequest,
+    resolver: SelectionResolver,
+    *,
+    until: str = "",
+    documents: Sequence[str] = (),
 ) -> Selection:
     """Return the selection of a request. Its fields have the names of the command line's options.
 
@@ -69,6 +74,7 @@ def resolve_fields(
         part: [text for name in names for text in request.texts(name, most=255)]
         for part, names in SELECTION_FIELDS.items()
     }
+    typed["documents"] += documents
     typed["urgency"] += ["urgent"] * bool(request.get_choice("urgent", ("yes",)))
     since, until = request.text("from", most=40), request.text("until", most=40) or until
     try:

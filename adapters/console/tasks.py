@@ -89,7 +89,7 @@ def show_tasks(visit: ConsoleRequest) -> ConsoleResponse:
 def _load_tasks(visit: ConsoleRequest, office_ids: frozenset[str] | None) -> _LoadedTasks:
     """Return the tasks of some offices in the requested period, and the time of their states."""
     engine, now = visit.installation.engine, visit.now
-    first, last = visit.get_date("from"), visit.get_date("to")
+    first, last = visit.get_days("from", "to", is_ahead=True)
     key = (engine, office_ids, first, last)
     if (cached := _cache.get(key)) and timedelta() <= now - cached.at < _CACHE_LIFETIME:
         return cached

@@ -8,10 +8,9 @@ from pathlib import Path
 import click
 
 from axis.commands.support.authorization import log_rows
-from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.dates import DayOption
 from axis.commands.support.import_problems import print_import_warnings, report_import_problems
 from axis.commands.support.output import add_output_format_options, print_message, print_rows
-from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import validate_system_option
 from axis.commands.support.session import CommandSession
 
@@ -22,14 +21,13 @@ from axis.commands.support.session import CommandSession
 @click.option(
     "--from",
     "since",
-    type=DATE_PARAM_TYPE,
+    cls=DayOption,
     help="Include only deliveries routed on or after this date.",
 )
 @click.option(
     "--until",
-    cls=RenamedOption,
+    cls=DayOption,
     formerly=["--to"],
-    type=DATE_PARAM_TYPE,
     help="Include only deliveries routed on or before this date.",
 )
 @add_output_format_options

@@ -18,7 +18,7 @@ from axis.commands.support.dates import add_period_options
 from axis.commands.support.documents import (
     print_unread_count,
     replace_file_by_digest,
-    split_document_names,
+    split_arguments,
 )
 from axis.commands.support.file_formats import (
     ROW_FILE_FORMATS,
@@ -154,12 +154,10 @@ def search(
         raise click.UsageError(message.format(form=options["form"]))
     given = options["form"] or ("json" if options["as_json"] else None)
     form = output and choose_file_format(output, ROW_FILE_FORMATS, given=given, default="csv")
-    names = split_document_names(words)  # several whole numbers are alternatives
-    documents, words = (
-        ([*options["document"], *names], ()) if names[1:] else (options["document"], words)
-    )
+    names = split_arguments(words)  # several whole numbers are alternatives
+    documents, text = (names, "") if names[1:] else ([], names[0])
     selection = session.resolver.resolve(
-        documents=list(map(replace_file_by_digest, documents)),
+        documents=list(map(replace_file_by_digest, [*options["document"], *documents])),
         offices=options["office"],
         senders=options["sender"],
         recipients=options["recipient"],
@@ -170,13 +168,14 @@ def search(
         since=options["since"],
         until=options["until"],
     )
-    query = SearchQuery(text=replace_file_by_digest(" ".join(words)), selection=selection)
+    query = SearchQuery(text=replace_file_by_digest(text), selection=selection)
     if query.is_empty and not follow:
         raise AxisError("search.nothing-wanted")
     echo_selection(selection)
     if follow:
         _print_results(session, _follow(session, query, limit), query, options, is_live=True)
         return
+    query = _resolve_citation(session, query)
     batches, count = _find_results(session, query, limit)
     if output and form:
         _write_file(session, batches, query, output, form=form, by=options["by"])
@@ -189,6 +188,21 @@ def search(
     if not shown:
         print_message("no documents found; try fewer words or a different date range")
         context.exit(1)
+
+
+def _resolve_citation(session: CommandSession, query: SearchQuery) -> SearchQuery:
+    """Select the documents that a text cites by number and date, if none has its words."""
+    from axis.formats.citations import parse_citation
+    from axis.services.search.queries import SearchQuery, search_documents
+
+    unrouted, citation = session.resolver.unrouted, parse_citation(query.text)
+    if citation is None or citation.number == query.text:
+        return query
+    if search_documents(session.engine, query, limit=1, unrouted=unrouted, is_timed=False).total:
+        return query
+    cited = session.resolver.lookup.find_quoted(query.text, query.selection).documents
+    ids = frozenset(package.id for package in cited)
+    return SearchQuery(selection=replace(query.selection, package_ids=ids)) if ids else query
 
 
 def _find_results(
@@ -346,11 +360,17 @@ def _shorten_row(session: CommandSession, row: ResultRow) -> ResultRow:
         state = translate("refused")
     if isinstance(total := row.get("recipients"), int) and total > 1:
         state += f" ({row['received']}/{total})"
+    recipient = row.get("recipient_name") or row.get("recipient")
+    if row.get("office") not in (None, row.get("recipient")):
+        recipient = translate("{name}, as {code}").format(name=recipient, code=row["recipient"])
     return row | {
         "sign": row["sign"] or str(row["package_id"])[:8],
         "received_at": str(row["local_time"])[:-3],
         "from": format_sender_cell(sender, weak, session.lang, as_json=False),
-        "to": row.get("recipient_name") or row.get("recipient"),
+        "to": recipient,
+        "phone": f"{row['phone']} ({row['contact_of']})"
+        if row.get("contact_of")
+        else row.get("phone"),
         "about": ": ".join(str(row[key])[:200] for key in ("change", "subject") if row[key]),
         "state_text": state,
         "result": f"{state}: {row['reason']}" if row["reason"] else state,
@@ -363,7 +383,7 @@ def _print_table(rows: Sequence[ResultRow], query: SearchQuery, *, is_by_recipie
     is_about_problems = bool(query.selection.states - {"delivered", "unregistered", "recalled"})
     if is_by_recipient:
         names = ["received_at", "sign", "from", "to", "state_text", "why", "phone"]
-        spare = ["from", "received_at"]
+        spare = ["from", "received_at"] if is_about_problems else ["phone", "why", "from"]
     else:
         names = ["received_at", "sign", "from", "state_text", "why", "about", "package_id"]
         spare = ["package_id", *(["about", "received_at"] if is_about_problems else ["why"])]

@@ -18,7 +18,7 @@ from adapters.agent.daily_backup import choose_backup_folder, load_backup_state
 from adapters.agent.register import RegisterEntry
 from adapters.agent.summary import NamedOffice
 from adapters.agent.web.labels import MailboxLabels
-from adapters.agent.web.listing import find_office_names, parse_day
+from adapters.agent.web.listing import find_office_names, read_period
 from adapters.agent.web.numbering import parse_number
 from adapters.agent.web.progress import get_incoming_state, load_outgoing_progress
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
@@ -82,7 +82,7 @@ def _dismiss_warnings(request: MailboxRequest) -> Response:
 
 def _download(request: MailboxRequest) -> Response:
     try:
-        first, last = parse_day(request.text("from")), parse_day(request.text("until"))
+        first, last = read_period(request)
     except AxisError as error:
         return _show_form(request, error)
     if first is None or last is None or last < first:

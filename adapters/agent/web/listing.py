@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import date, datetime, time
+from datetime import UTC, date, datetime, time
 from typing import Final
 
 from adapters.agent.register import WORK_LISTS, Direction, RegisterPage
@@ -16,6 +16,7 @@ from adapters.agent.web.work_lists import refresh_work_lists
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
 from axis.formats.days import parse_typed_date
+from axis.formats.periods import parse_days
 
 _PAGE_SIZE: Final = 50
 
@@ -40,7 +41,7 @@ def load_register_page(request: MailboxRequest, direction: Direction) -> ListedP
 def _load_page(request: MailboxRequest, direction: Direction) -> ListedPage:
     refresh_work_lists(request.spool)
     text, year = request.text("q")[:200], request.text("year")
-    firsts, lasts = [parse_day(request.text("from"))], [parse_day(request.text("until"))]
+    firsts, lasts = ([day] for day in read_period(request))
     if year.isdecimal() and len(year) == 4:
         firsts.append(parse_day(f"1/1/{year}"))
         lasts.append(parse_day(f"31/12/{year}"))
@@ -80,6 +81,20 @@ def find_office_names(request: MailboxRequest, offices: Iterable[NamedOffice]) -
         else request.spool.find_office_name(code) or (claim.format(code, name) if name else code)
         for code, name in claims.items()
     }
+
+
+def read_period(request: MailboxRequest) -> tuple[date | None, date | None]:
+    """Return the days in the fields ``from`` and ``until``, which may be empty.
+
+    Raises:
+        AxisError: ``agent.date`` or ``selection.year``.
+    """
+    try:
+        return parse_days(request.text("from"), request.text("until"), datetime.now(UTC))
+    except AxisError as error:
+        if error.code != "selection.time":
+            raise
+        raise AxisError("agent.date", got=str(error.facts["text"])[:40]) from error
 
 
 def parse_day(text: str) -> date | None:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.dates import DayOption
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.ledger_files import period_log_option, required_reason_option
 from axis.commands.support.letterhead import add_letterhead_options
@@ -22,12 +22,12 @@ _FORMATS = ("html", "pdf", "xlsx")
 @click.option(
     "--from",
     "begin",
-    type=DATE_PARAM_TYPE,
+    cls=DayOption,
     required=True,
     help="First day of the reporting period.",
 )
 @click.option(
-    "--until", "end", type=DATE_PARAM_TYPE, required=True, help="Last day of the reporting period."
+    "--until", "end", cls=DayOption, required=True, help="Last day of the reporting period."
 )
 @click.option(
     "--format",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import asdict
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -342,9 +342,10 @@ def parse_time_option(text: str | None) -> datetime:
 def parse_until_option(text: str | None) -> datetime:
     """Parse an ``--until`` option as an exclusive end time, defaulting to now.
 
-    A day, month or year is included.
+    A day, month or year is included. A validity ends at the time of day that is given.
     """
-    return parse_span_option("now" if text is None else text)[1].astimezone(UTC)
+    start, end = parse_span_option("now" if text is None else text)
+    return (end if end - start >= timedelta(days=1) else start).astimezone(UTC)
 
 
 def _build_office_row(placed: OfficeListing) -> dict[str, Any]:

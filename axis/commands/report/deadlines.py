@@ -9,9 +9,8 @@ from datetime import datetime
 
 import click
 
-from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.dates import DayOption
 from axis.commands.support.output import add_output_format_options, print_rows
-from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 
 
@@ -19,14 +18,13 @@ from axis.commands.support.session import CommandSession
 @click.option(
     "--from",
     "since",
-    type=DATE_PARAM_TYPE,
+    cls=DayOption,
     help="First day of the reporting period, such as 2026-11-01; default: today.",
 )
 @click.option(
     "--until",
-    cls=RenamedOption,
+    cls=DayOption,
     formerly=["--to"],
-    type=DATE_PARAM_TYPE,
     help="Last day of the reporting period; default: the same as the first day.",
 )
 @add_output_format_options

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import click
 
-from axis.commands.office.directory import parse_time_option, parse_until_option
+from axis.commands.support.dates import parse_period_options
 from axis.commands.support.file_formats import (
     ROW_FILE_FORMATS,
     choose_file_format,
@@ -98,10 +98,7 @@ def hours(
         raise click.UsageError(message.format(form=form))
     if output is not None:
         form = choose_file_format(output, ROW_FILE_FORMATS, given=form, default="csv")
-    end = parse_until_option(until)
-    begin, end = feed.extend_to_whole_hours(
-        parse_time_option(since) if since else end - timedelta(hours=1), end
-    )
+    begin, end = feed.extend_to_whole_hours(*parse_period_options(since, until, timedelta(hours=1)))
     directory, grouping = session.resolver.load_directory(), feed.StatisticsGrouping(by)
     tops, within = resolve_province_offices(session, province, end)
     named = resolve_offices(session, office, at=end)

@@ -3,17 +3,13 @@
 from __future__ import annotations
 
 from datetime import timedelta
-from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.office.directory import parse_time_option, parse_until_option
+from axis.commands.support.dates import parse_period_options
 from axis.commands.support.output import add_output_format_options, format_utc_timestamp, print_rows
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
-
-if TYPE_CHECKING:
-    from datetime import datetime
 
 _COLUMNS = ("system_id", "weak", "packages", "last_at", "policy", "leave_until")
 
@@ -47,8 +43,7 @@ def weak_signatures(
     """
     from axis.services.reports.signatures import list_weak_signature_usage
 
-    end = parse_until_option(until)
-    start: datetime = parse_time_option(since) if since else end - timedelta(days=30)
+    start, end = parse_period_options(since, until, timedelta(days=30))
     rows: list[dict[str, object]] = [
         {
             "system_id": system_id,

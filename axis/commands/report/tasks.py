@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from axis.commands.support.authorization import log_rows
-from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.dates import DayOption
 from axis.commands.support.file_formats import (
     ROW_FILE_FORMATS,
     choose_file_format,
@@ -45,11 +45,12 @@ _TASK_COLUMNS: Final = ("due_on", "office", "sign", "sender", "state", "progress
 @click.option(
     "--from",
     "since",
-    type=DATE_PARAM_TYPE,
+    cls=DayOption,
+    is_ahead=True,
     help="Earliest due date, such as 2026-11-01. By default, the report includes all unfinished "
     "tasks, and finished tasks until 30 days after their due date.",
 )
-@click.option("--until", type=DATE_PARAM_TYPE, help="Latest due date; default: no limit.")
+@click.option("--until", cls=DayOption, is_ahead=True, help="Latest due date; default: no limit.")
 @filter_option("--office", metavar="OFFICE", help="List the individual tasks of this office.")
 @filter_option(
     "--province", metavar="OFFICE", help="Include only this province and its subordinate offices."

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import hashlib
 import os
-import re
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.language import translate
 from axis.commands.support.output import is_table_output, print_line, print_message, print_paragraph
 from axis.errors import AxisError
+from axis.formats.lists import split_document_names
 from axis.formats.periods import describe_time
 
 if TYPE_CHECKING:
@@ -21,15 +21,10 @@ if TYPE_CHECKING:
     from axis.delivery.values import Package
     from axis.services.search.lookup import DocumentMatches
 
-#: A whole number with its notation, or an id.
-_WHOLE_NAME: Final = re.compile(r"[^\s/]{0,99}\d[^\s/]{0,99}/\S+|[0-9a-fA-F-]{24,64}")
 
-
-def split_document_names(words: Sequence[str]) -> list[str]:
-    """Return several names if each argument is one, and else the arguments as one text."""
-    names = [name for word in words for name in word.removesuffix(",").split(", ")]
-    is_each_whole = all(_WHOLE_NAME.fullmatch(name) or os.path.isfile(name) for name in names)  # noqa: PTH113
-    return list(dict.fromkeys(names)) if is_each_whole else [" ".join(words)]
+def split_arguments(words: Sequence[str]) -> list[str]:
+    """Return several names if the arguments are numbers or files, and else one text."""
+    return split_document_names(words, os.path.isfile)
 
 
 def replace_file_by_digest(name: str) -> str:

@@ -15,6 +15,7 @@ from axis.delivery.states import DeliveryState
 from axis.directory.scope import build_province_scope, require_province
 from axis.directory.selection import expand_with_subordinates
 from axis.directory.snapshot import Directory
+from axis.formats.periods import parse_period
 from axis.ledger.events import LedgerEvent
 from axis.services.accounts.access_log import build_related_filter
 from axis.services.accounts.action_search import find_admin_actions
@@ -26,7 +27,7 @@ from axis.services.audit.branch import (
 )
 from axis.services.audit.labels import identify_office
 from axis.services.audit.rows import ExportFilter, get_event_name, list_values
-from axis.services.search.selection import SelectionResolver, parse_period, require_known_value
+from axis.services.search.selection import SelectionResolver, require_known_value
 from axis.store.engine import transaction
 from axis.store.packages import find_packages, select_package_kinds, select_packages
 

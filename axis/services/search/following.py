@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
 from uuid import UUID
@@ -10,6 +11,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.selection import SelectedState, Selection
+from axis.delivery.status_rules import REFUSED_STATUS
 from axis.services.search.queries import (
     DocumentSearch,
     DocumentSearchResult,
@@ -19,7 +21,7 @@ from axis.services.search.queries import (
 from axis.services.search.unrouted import UnroutedPackage
 from axis.store.engine import read_transaction
 from axis.store.requests import list_requested_packages
-from axis.store.search import count_delivery_states, find_returns
+from axis.store.search import DeliveryGroup, group_deliveries
 from axis.store.search_index import INDEX_OVERLAP
 
 
@@ -52,14 +54,21 @@ class SearchFollower:
             watched = self._pending | pending | list_requested_packages(connection, since)
             ids = find(replace(selection, package_ids=frozenset(watched)))
             ids |= find(replace(selection, since=max(since, selection.since or since)))
-            states, returns = count_delivery_states(connection, ids), find_returns(connection, ids)
+            groups = group_deliveries(connection, ids)
             waiting = {each.package.id: each for each in unrouted}
-            returned = {key for key, _ in returns}
             seen: dict[UUID, object] = {
-                key: (states.get(key), key in returned, key in waiting and waiting[key].cause)
+                key: (_summarize(groups.get(key, ())), key in waiting and waiting[key].cause)
                 for key in ids
             }
             changed = [key for key in ids if self._looked_at and self._seen.get(key) != seen[key]]
             results = load_search_results(connection, changed, wanted.only_of, waiting)
         self._looked_at, self._pending, self._seen = now, pending, seen
         return sorted(results, key=lambda result: result.package.decided_at)
+
+
+def _summarize(groups: Iterable[DeliveryGroup]) -> Counter[object]:
+    """Count deliveries by state, and by whether they are returned. Other statuses are no news."""
+    counts = Counter[object]()
+    for group in groups:
+        counts[group.state, group.status_code == REFUSED_STATUS] += group.size
+    return counts

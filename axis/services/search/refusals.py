@@ -92,7 +92,8 @@ def list_open_refusals(
 
     refused = [package for package in found if is_own(package) and package.id not in waiting]
     if changes and refused:
-        related = load_related_documents(connection, [p for p in sent if p.accepted])
+        accepted = [package for package in sent if package.accepted]
+        related = load_related_documents(connection, accepted, offices=frozenset())
         sent += [p for p in related.packages.values() if p.accepted and p.business_type]
     claims, latest = find_claims(connection, [package.id for package in refused]), {}
     for package in refused:

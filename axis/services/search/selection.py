@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 from uuid import UUID
 
 import sqlalchemy as sa
@@ -42,7 +42,8 @@ from axis.directory.selection import (
 from axis.directory.snapshot import Directory
 from axis.directory.values import Office, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError, Lang, Refusal
-from axis.formats.periods import format_minute, parse_time_span
+from axis.formats.lists import split_names
+from axis.formats.periods import format_minute, parse_period
 from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
 from axis.settings import Settings
 from axis.store.access_log import select_account_names
@@ -52,6 +53,8 @@ from axis.store.selection import find_addressed_offices, has_system_deliveries
 
 if TYPE_CHECKING:
     from axis.services.search.lookup import DocumentLookup
+
+_Found = TypeVar("_Found")
 
 #: Maximum number of values in one part, and of the offices or systems that a sentence names.
 MAX_VALUES: Final = 200
@@ -108,10 +111,9 @@ class SelectionResolver:
         fields: dict[str, Any] = {}
         terms = []
         for part, values in sorted(typed.items(), key=lambda item: item[0] == "documents"):
-            if len(values) > MAX_VALUES:
-                raise AxisError("selection.too-many", limit=MAX_VALUES)
-            if texts := list(dict.fromkeys(values)):
-                found, keys, labels = self._resolve_part(part, texts, fields.get("senders"))
+            if values:
+                find = partial(self._resolve_part, part, senders=fields.get("senders"))
+                texts, (found, keys, labels) = self._find_listed(values, find)
                 is_literal = {key.upper() for key in keys} <= {t.strip().upper() for t in texts}
                 fields |= found
                 terms.append(self._build_term(part, keys, labels, is_literal=is_literal))
@@ -122,6 +124,22 @@ class SelectionResolver:
             if at is not None:
                 terms.append(self._build_term(part, [text], [format_minute(at, self.lang)]))
         return Selection(**fields, **period, terms=tuple(terms))
+
+    def _find_listed(
+        self, values: Sequence[str], find: Callable[[list[str]], _Found]
+    ) -> tuple[list[str], _Found]:
+        """Look up some values. A name can have a comma, so they are split only if that fails."""
+        if len(values) > MAX_VALUES:
+            raise AxisError("selection.too-many", limit=MAX_VALUES)
+        texts = list(dict.fromkeys(values))
+        try:
+            return texts, find(texts)
+        except AxisError as error:
+            names = split_names(texts)
+            # An action must not change more than what was named beyond doubt.
+            if self.is_for_action or not error.code.endswith("unknown") or names in ([], texts):
+                raise
+        return self._find_listed(names, find)
 
     def _resolve_part(
         self, part: str, texts: Sequence[str], senders: OfficeSet | None
@@ -228,7 +246,10 @@ class SelectionResolver:
         Raises:
             AxisError: ``office.unknown``, ``selection.ambiguous`` or ``signin.other-province``.
         """
-        found = (office for text in texts for office in self._find_offices(text, at, is_top)[1])
+        _, found = self._find_listed(
+            list(texts),
+            lambda names: [o for text in names for o in self._find_offices(text, at, is_top)[1]],
+        )
         return list({office.office_id: office for office in found}.values())
 
     def _find_offices(
@@ -379,26 +400,6 @@ class SelectionResolver:
     def _join(self, texts: Sequence[str]) -> str:
         named, rest = ", ".join(texts[:_MAX_NAMED]), len(texts) - _MAX_NAMED
         return _MORE.in_language(self.lang).format(named, rest) if rest > 0 else named
-
-
-def parse_period(
-    since: str | None, until: str | None, now: datetime
-) -> tuple[datetime | None, datetime | None]:
-    """Return the start of one time and the exclusive end of another. Each may be empty.
-
-    Raises:
-        AxisError: ``selection.time`` or ``selection.period``.
-    """
-    bounds: list[datetime | None] = []
-    for side, text in enumerate((since, until)):
-        try:
-            bounds.append(parse_time_span(text, now)[side] if text else None)
-        except ValueError as error:
-            raise AxisError("selection.time", text=text) from error
-    start, end = bounds
-    if start and end and start >= end:
-        raise AxisError("selection.period", first=since, last=until)
-    return start, end
 
 
 def _choose(part: str, texts: Sequence[str], known: Collection[str]) -> list[str]:

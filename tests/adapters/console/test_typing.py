@@ -1,0 +1,109 @@
+"""Commands and pages read what people type, and answer what needs doing first."""
+
+import base64
+import io
+import zipfile
+from datetime import timedelta
+
+import pytest
+
+from axis import VIETNAM_TIMEZONE
+from axis.services.search.indexing import SearchIndexer
+from axis.workers.notary.process import sequence_pending_entries
+from tests.support.admin_console import build_admin_console
+from tests.support.commands import call
+from tests.support.documents import G22, H14, H41, document
+
+
+def find(troubles, *words):
+    return {row["package_id"] for row in troubles.run("search", *words, exit_codes=(0, 1))}
+
+
+@pytest.mark.parametrize("separator", ["\r\n", ",", "; ", " "])
+def test_a_list_of_numbers_finds_each_document(troubles, separator):
+    keys = [troubles.packages[name] for name in ("held", "parked")]
+    text, ids = separator.join(troubles.world.package(k).sign for k in keys), set(map(str, keys))
+    assert find(troubles, text) == find(troubles, "--document", text) == ids
+    assert len(troubles.run("status", *text.split("\n"), exit_codes=(1, 3))) == 2
+    page = troubles.users["national"].get("/search", q=text.replace("\r\n", " "))
+    assert {link.rpartition("/")[2] for link in page.find("//tbody//th/a/@href")} == ids
+
+
+def test_offices_can_be_listed_in_one_value_but_not_for_an_action(troubles):
+    both = find(troubles, "--sender", H41, "--sender", H14)
+    assert both == find(troubles, "--sender", f"{H41}, {H14}") != set()
+    done = call(troubles.world.axis, "park", "--sender", f"{H41}, {H14}", "--why", "test")
+    assert done.exception.code == "office.unknown"
+
+
+def test_a_citation_and_a_period_find_the_document_as_it_is_shown(troubles):
+    package = troubles.world.package(troubles.packages["held"])
+    at = package.decided_at.astimezone(VIETNAM_TIMEZONE)
+    coming = at + timedelta(days=4)
+    assert find(troubles, f"Công văn số {package.sign} ngày {at:%d/%m/%Y}") == {str(package.id)}
+    for since, until in ((f"{at:%d/%m}", f"{coming:%d/%m}"), (f"{at:%d/%m/%Y %H:%M}",) * 2):
+        assert str(package.id) in find(troubles, "--from", since, "--until", until)
+    days = ("--from", f"{at:%d/%m}", "--until", f"{coming:%d/%m}")
+    assert troubles.run("report", "deadlines", *days)
+
+
+@pytest.mark.parametrize(
+    "cursor", [b'["2027-01-01T00:00:00+00:00",5]', b'["0001-01-01T00:00:00+07:00","0"]', b"[5,[]]"]
+)
+def test_a_damaged_cursor_is_refused(troubles, cursor):
+    page = troubles.users["national"].get(
+        "/search", after=base64.urlsafe_b64encode(cursor).decode()
+    )
+    assert page.codes == ["http.parameter"]
+
+
+@pytest.mark.parametrize("command", ["search", "status", "reach"])
+def test_too_many_offices_are_refused(troubles, command):
+    done = call(troubles.world.axis, command, *["--office", H41] * 201)
+    assert done.exception.code == "selection.too-many"
+
+
+def test_a_workbook_has_no_direction_marks_and_an_audit_file_still_verifies(own_troubles, tmp_path):
+    world = own_troubles.world
+    own_troubles.send("turned", H41, subject="Invoice \u202e000.01 VND")
+    SearchIndexer(world.engine).run_round(world.now)
+    page = own_troubles.users["national"].get("/search/download", format="xlsx")
+    sheet = zipfile.ZipFile(io.BytesIO(page.content)).read("xl/worksheets/sheet1.xml").decode()
+    assert "Invoice 000.01 VND" in sheet
+    sequence_pending_entries(world.engine, world.axis.settings)
+    file, key = str(tmp_path / "a.zip"), call(world.axis, "ledger", "key").stdout.splitlines()[0]
+    until = str(world.now.year + 1)
+    assert call(world.axis, "audit", "export", file, "--until", until, "--why", "x").exit_code == 0
+    assert call(world.axis, "audit", "verify", file, "--key", key).exit_code == 0
+
+
+def test_each_status_has_one_line_and_the_history_is_open(own_troubles):
+    world = own_troubles.world
+    key = world.send(paper := document(4242))
+    world.take(world.deliveries(key)[H41])
+    for code in ("01", "03", "05"):
+        world.report(code, paper, by=H41, to=G22)
+    page = own_troubles.users["national"].get(f"/document/{key}")
+    assert len(page.find("//details[@class='status'][not(@open)]/summary")) == 3
+    assert len(page.find("//section[@class='chapter']/details[@class='history'][@open]")) == 1
+
+
+def test_the_overview_starts_with_what_needs_doing(troubles):
+    headings = troubles.users["national"].get("/").find("//main//h2/@id")
+    assert headings[:2] == ["flow", "needs"]
+    (stuck,) = (
+        p for p in troubles.run("status", exit_codes=(1,))[0]["problems"] if p["name"] == "stuck"
+    )
+    signs = [troubles.world.package(troubles.packages[name]).sign for name in ("urgent", "held")]
+    assert stuck["documents"] == signs
+
+
+def test_an_installation_for_one_province_lists_its_offices(tmp_path, sqlite_engine):
+    console = build_admin_console(tmp_path, sqlite_engine)
+    assert console.sign_in("an").get("/").find("//nav[@class='map']")
+    words = ("office", "close", H14, "--on", "2026-01-01", "--basis", "NQ 1")
+    assert call(console.axis, *words).exit_code == 0
+    console.services.offices.expire()
+    page = console.sign_in("hoa").get("/")
+    assert not page.find("//nav[@class='map']")
+    assert H41 in page.find("//ul[@class='rows offices']//*[@class='code']/text()")
