@@ -12,6 +12,12 @@ from axis.addresses import get_server_name
 #: The Unicode categories of control, format, surrogate and private-use characters.
 _INVISIBLE_CATEGORIES: Final = frozenset({"Cc", "Cf", "Cs", "Co"})
 _EMOJI_JOINER: Final = re.compile("(?<=[^\0-\u25ff])\u200d[\u2190-\u2bff\U0001f000-\U0001faff]")
+_DIRECTION_MARKS: Final = re.compile("[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
+
+
+def remove_direction_marks(text: str) -> str:
+    """Remove the characters that could reverse the text after them, and keep all others."""
+    return _DIRECTION_MARKS.sub("", text)
 
 
 def strip_control_chars(text: str) -> str:

@@ -23,7 +23,7 @@ from typing import IO, TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 import msgspec
 
 from axis.durable import choose_temporary_parent, open_temporary_folder
-from axis.formats.sanitizing import escape_nonprintable
+from axis.formats.sanitizing import escape_nonprintable, remove_direction_marks
 
 if TYPE_CHECKING:
     from xlsxwriter import Workbook
@@ -150,6 +150,7 @@ def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> 
         )
 
         def _write_string(self, row: int, col: int, string: str, cell_format: Any = None) -> Any:
+            string = remove_direction_marks(string)
             # XlsxWriter copies a text of the form <r>…</r> into the file as XML, without escaping.
             looks_rich = string.startswith("<r>") and string.endswith("</r>")
             return super()._write_string(row, col, string + " " * looks_rich, cell_format)

@@ -22,6 +22,7 @@ from lxml import etree
 
 from axis.errors import AxisError, Lang
 from axis.formats.bounded import SMALL_FILE_BYTES
+from axis.formats.sanitizing import remove_direction_marks
 from axis.formats.writing import MARK_FORMAT, NUMBER_FORMATS, MarkedCell, compute_row_height
 from axis.services.audit.archive.layout import MAX_LINE_BYTES
 from axis.services.audit.archive.workbook import Sheet, write_workbook
@@ -216,7 +217,9 @@ class _WorkbookChecker:
         if shown not in ((expected, plain) if self._report_wording else (expected,)):
             return False
         if value is None or isinstance(value, str):
-            return figure is None and text == (_escape_text(value) if value else None)
+            # Version 1.2.0 has kept direction marks.
+            forms = map(_escape_text, (value, remove_direction_marks(value))) if value else [None]
+            return figure is None and text in forms
         since = value - _EXCEL_EPOCH if isinstance(value, datetime) else value
         number = since / _DAY if isinstance(since, timedelta) else cast("int", since)
         return figure is not None and abs(float(figure) - number) < _TOLERANCE
