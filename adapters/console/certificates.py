@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Final
 
 from adapters.console.admin.system_access import (
@@ -15,7 +16,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
 from axis.trust.certificates import get_common_name
-from axis.trust.registry import RegisteredCertificate
+from axis.trust.registry import RegisteredCertificate, find_last_signing_times, find_renewal
 
 #: Maximum number of certificates on one page.
 MAX_CERTIFICATES_SHOWN: Final = 50
@@ -66,6 +67,7 @@ def show_certificates(visit: ConsoleRequest) -> ConsoleResponse:
             for days in _EXPIRY_WARNING_DAYS
         ],
         holder=get_common_name,
+        renewal_of=partial(find_renewal, times=find_last_signing_times(known)),
         offices_of=list_offices,
     )
 

@@ -16,11 +16,14 @@ from axis.operations.overview import find_own_offices
 from axis.services.reports.locations import find_office_contact, get_office_snapshot
 from axis.services.systems.reachability import (
     ConnectionSnapshot,
+    OfficeReachability,
     ProvinceReachability,
     ReachabilityQuery,
     SilentSystem,
     load_connections,
 )
+
+_MAX_LISTED_OFFICES = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +66,8 @@ class ConnectionSummary:
     provinces: Sequence[ProvinceReachability]
     tiles: Sequence[ReachabilityTile]
     silent: Sequence[UnresponsiveSystem]  #: the most pressing first
+    #: if at most one province uses the axis, the first offices that do, which replace the map
+    few: Sequence[OfficeReachability] | None
 
     @property
     def local(self) -> int:
@@ -110,7 +115,10 @@ def summarize_connections(found: ConnectionSnapshot) -> ConnectionSummary:
         office = get_office_snapshot(directory, first_office[system_id], at=found.now)
         return find_office_contact(directory, office, found.now)
 
+    served = [g for g in found.groups if g.system_id and not directory.is_peer(g.system_id)]
+    is_national = len({group.province_id for group in served} - {None, ""}) > 1
     return ConnectionSummary(
+        few=None if is_national else found.list_offices(served, limit=_MAX_LISTED_OFFICES),
         offices=found.count_offices(found.groups),
         provinces=provinces,
         tiles=[ReachabilityTile(tile, by_code.get(tile.code)) for tile in PROVINCE_TILES],

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import timedelta
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -42,6 +42,7 @@ from axis.services.deliveries.totals import DeliveryGrouping
 from axis.services.installation.alarms import acknowledge_alarm
 from axis.services.reports.statistics.traffic import TrafficTotals, load_traffic_overview
 from axis.services.systems.enrollment.steps import get_display_state
+from axis.trust.registry import find_last_signing_times
 from axis.trust.roles import requires_approval
 
 if TYPE_CHECKING:
@@ -126,6 +127,7 @@ def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
         connections=summarize_connections(overview.connections),
         backlog=backlog,
         waiting=[(name(key), count) for key, count in largest],
+        backlogs=dict(largest),
         totals=totals,
         stuck_new=sum(count.new for count in causes.values()),
         refused_by_systems=causes.get("refused-by-system"),
@@ -157,12 +159,9 @@ def _load_national_values(request: ConsoleRequest, backlog: int) -> dict[str, An
 def _load_own_work(request: ConsoleRequest) -> dict[str, Any]:
     """Return a province's expiring certificates, and its waiting enrollments and approvals."""
     now, name = request.now, make_office_lookup_by_id(get_current_directory(request), request.now)
-    last_days: dict[str, datetime] = {}
-    for certificate in list_visible_certificates(request) if request.scope else ():
-        for binding in () if certificate.revoked_at else certificate.bindings:
-            if request.scope and binding.office_id in request.scope:
-                end = min(certificate.not_after, binding.valid_to or certificate.not_after)
-                last_days[binding.office_id] = max(end, last_days.get(binding.office_id, end))
+    own = request.scope.office_ids if request.scope else frozenset()
+    times = find_last_signing_times(list_visible_certificates(request) if own else ())
+    last_days = {key: times[key] for key in own & times.keys()}
     return {
         "expiring": sorted(
             (end, name(key)) for key, end in last_days.items() if abs(end - now) < _EXPIRY_NOTICE

@@ -5,6 +5,7 @@ The console's overview and ``axis status`` both show this.
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,6 +23,7 @@ from axis.delivery.causes import (
     LinkCause,
     UnroutedCause,
 )
+from axis.delivery.deadlines import LateThresholds
 from axis.delivery.reach import SystemReachability
 from axis.delivery.values import Package
 from axis.directory.placement import list_own_office_ids
@@ -31,7 +33,7 @@ from axis.directory.snapshot import Directory
 from axis.errors import FaultCategory, Lang, Refusal, load_error_catalogue
 from axis.formats.periods import describe_time
 from axis.operations.checklist import load_checklist
-from axis.services.deliveries.stuck import DeliveryFilter, find_deliveries
+from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds, find_deliveries
 from axis.services.deliveries.totals import (
     DeliveryGrouping,
     StuckDeliveryTotals,
@@ -207,7 +209,8 @@ def load_overview(
     ]
     alarms, named = list[OverviewAlarm](), list[Package]()
     if scope is None:
-        tasks = [_add_documents(engine, unrouted, task) for task in tasks]
+        late = compute_late_thresholds(settings, now)
+        tasks = [_add_documents(engine, unrouted, task, late) for task in tasks]
         steps = load_checklist(engine, settings, directory, own, links, now=now)
         if pending := [step for step in steps if not step.is_done]:
             is_missing = any(step.name in ("link", "offices", "system") for step in pending)
@@ -281,16 +284,26 @@ def _list_alarms(
         is_warning = record.code in catalogue and catalogue[record.code].verdict == "warning"
         refusal = Refusal(code=record.code, fault=FaultCategory.OUTAGE, facts=facts)
         alarms.append(OverviewAlarm(record, refusal, is_warning, state.acked_by if state else None))
-    alarms.sort(key=lambda a: (a.is_warning, -a.record.first_at.timestamp(), a.record.subject))
+    alarms.sort(key=lambda a: (-a.record.first_at.timestamp(), a.record.subject))
+    alarms.sort(key=lambda a: (a.is_warning, _get_days_left(a.record)))
     return alarms, packages
 
 
+def _get_days_left(record: AlarmRecord) -> float:
+    """Return a key that puts expiring certificates after other alarms, the soonest first."""
+    days = record.facts.get("days") if record.code.startswith("doctor.certificate") else None
+    return days if isinstance(days, int) else -math.inf
+
+
 def _add_documents(
-    engine: sa.Engine, unrouted: Sequence[UnroutedPackage], task: ProvinceTask
+    engine: sa.Engine, unrouted: Sequence[UnroutedPackage], task: ProvinceTask, late: LateThresholds
 ) -> ProvinceTask:
     ids: Iterable[UUID | None] = ()
-    if task.name == "refused":
-        chosen = DeliveryFilter(system_id=task.link_id, cause=LinkCause.REFUSED.value)
+    filters = {
+        "refused": DeliveryFilter(system_id=task.link_id, cause=LinkCause.REFUSED.value),
+        "stuck": DeliveryFilter(overdue=late, is_urgent=True),
+    }
+    if chosen := filters.get(task.name):
         ids = (match.delivery.package_id for match in find_deliveries(engine, chosen, limit=50))
     elif task.name == "held":
         ids = (item.package_id for item in task.detail.held)

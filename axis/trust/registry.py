@@ -213,3 +213,22 @@ def _build_inactive_error(known: RegisteredCertificate, state: CertificateState)
                 subject=known.subject,
                 since=known.not_before.isoformat(),
             )
+
+
+def find_last_signing_times(certificates: Iterable[RegisteredCertificate]) -> dict[str, datetime]:
+    """Return until when each office has a certificate that is not revoked."""
+    times: dict[str, datetime] = {}
+    for certificate in certificates:
+        for binding in () if certificate.revoked_at else certificate.bindings:
+            end = min(certificate.not_after, binding.valid_to or certificate.not_after)
+            times[binding.office_id] = max(end, times.get(binding.office_id, end))
+    return times
+
+
+def find_renewal(
+    certificate: RegisteredCertificate, times: Mapping[str, datetime]
+) -> datetime | None:
+    """Return until when all offices of a certificate can sign after it, if they have renewed."""
+    ends = (times.get(binding.office_id, certificate.not_after) for binding in certificate.bindings)
+    end = min(ends, default=certificate.not_after)
+    return end if end > certificate.not_after else None

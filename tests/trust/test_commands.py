@@ -302,6 +302,23 @@ def test_certificates_are_registered_listed_shown_and_revoked(axis: Call, ca: Pa
         assert sha256[:12] in axis(*words)[1] or "G22" in axis(*words)[1]
 
 
+def test_an_expiring_certificate_has_its_renewal_and_a_telephone(axis: Call, ca: Path) -> None:
+    def list_expiring() -> list[tuple[bool, str]]:
+        found = rows(axis("cert", "expiring", "--json")[1])
+        return [(row["renewed_until"] is not None, row["phone"]) for row in found]
+
+    Path("offices.csv").write_text("code,name,level\nG22,Văn phòng Chính phủ,central\n", "utf-8")
+    assert axis("office", "import", "offices.csv")[0] == 0
+    assert axis("office", "contact", "G22", "--phone", "080 43100")[0] == 0
+    old, _ = issue_certificate_files(ca, name="Old", days=9, now=datetime.now(UTC))
+    assert axis("cert", "register", old, "--office", "G22")[0] == 0
+    assert list_expiring() == [(False, "080 43100")]
+    _, out, _ = axis("cert", "register", ca / "offices" / "G22.pem", "--office", "G22", "--json")
+    assert list_expiring() == [(True, "080 43100")]
+    assert axis("cert", "revoke", rows(out)[0]["sha256"], "--reason", "mất thẻ", "--yes")[0] == 0
+    assert list_expiring() == [(False, "080 43100")]
+
+
 def test_checking_certificates_tells_what_acceptance_would(
     axis: Call, ca: Path, tmp_path: Path
 ) -> None:

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from axis.trust.registry import RegisteredCertificate
 
 _COLUMNS = ("sha256", "subject", "offices", "state", "not_after", "issuer")
+_EXPIRY_COLUMNS = ("sha256", "subject", "offices", "not_after", "renewed_until", "phone")
 
 
 @click.command
@@ -205,7 +206,7 @@ def list_(session: CommandSession, office: tuple[str, ...], as_json: bool) -> No
 @add_output_format_options
 @click.pass_obj
 def expiring(session: CommandSession, days: int, as_json: bool) -> None:
-    """List the certificates that expire soon or have expired.
+    """List the certificates that expire soon or have expired, and whether they are renewed.
 
     \b
     Examples:
@@ -388,14 +389,28 @@ def fetch(context: click.Context, session: CommandSession, as_json: bool) -> Non
 def _print_certificates(
     session: CommandSession, *, as_json: bool, office: tuple[str, ...], before: datetime | None
 ) -> None:
+    from axis.commands.support.status_documents import describe_contact
     from axis.services.certificates.registry import list_certificates
+    from axis.services.status.recipients import create_reporter
     from axis.trust.certificates import get_common_name
+    from axis.trust.registry import find_last_signing_times, find_renewal
 
     now = datetime.now(UTC)
-    certificates, directory = list_certificates(session.engine, now, expiring_before=before)
+    certificates, directory = list_certificates(session.engine, now)
+    times = find_last_signing_times(certificates)
+    if before is not None:
+        certificates, _ = list_certificates(
+            session.engine, now, expiring_before=before, directory=directory
+        )
     if ids := {each.office_id for each in resolve_offices(session, office)}:
         certificates = [c for c in certificates if any(b.office_id in ids for b in c.bindings)]
     rows = [_describe_certificate(certificate, directory, now) for certificate in certificates]
+    if before is not None:
+        reporter = replace(create_reporter(session.resolver), directory=directory)
+        for row, certificate in zip(rows, certificates, strict=True):
+            cards = reporter.look_up((each.office_id, None) for each in certificate.bindings)
+            row["renewed_until"] = find_renewal(certificate, times)
+            row["phone"] = ", ".join(dict.fromkeys(filter(None, map(describe_contact, cards))))
     if not as_json:
         rows = [
             {
@@ -407,7 +422,7 @@ def _print_certificates(
             }
             for row in rows
         ]
-    print_rows(rows, as_json=as_json, columns=_COLUMNS)
+    print_rows(rows, as_json=as_json, columns=_COLUMNS if before is None else _EXPIRY_COLUMNS)
 
 
 def _describe_certificate(

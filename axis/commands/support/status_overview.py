@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import zip_longest
 from typing import Any, Final
 
 import click
@@ -78,10 +79,11 @@ def print_overview(session: CommandSession, overview: Overview, *, as_json: bool
     if problems:
         click.echo()
     hidden = max(0, len(overview.alarms) - _MAX_ALERTS)
-    for problem in problems[: len(problems) - hidden]:
+    shown = problems[: len(problems) - hidden]
+    for problem, following in zip_longest(shown, shown[1:]):
         numbers = f" ({', '.join(problem['documents'])})" if problem["documents"] else ""
         print_paragraph(f"- {problem['text']}{numbers}")
-        if problem["next"]:
+        if problem["next"] and problem["next"] != (following and following["next"]):
             print_paragraph(f"  → {problem['next']}")
     if hidden:
         text = translate("… and {count} more alerts; list them with `axis alert list`")

@@ -54,7 +54,7 @@ from axis.trust.certificates import (
 )
 from axis.trust.file_problems import find_file_problems
 from axis.trust.material import TrustFolder
-from axis.trust.registry import CertificateState, RegisteredCertificate
+from axis.trust.registry import CertificateState, RegisteredCertificate, find_last_signing_times
 from axis.trust.values import SignaturePolicy
 
 #: The certificate with which nginx serves the gateway, as installed by the guides.
@@ -80,19 +80,13 @@ def check_certificates(context: CheckContext, findings: CheckFindings) -> None:
             if _is_in_use(certificate, now)
         ]
     findings.note(registered=len(known))
-    lasting = {
-        binding.office_id
-        for certificate in known
-        if certificate.not_after > horizon
-        for binding in certificate.bindings
-        if binding.valid_to is None or binding.valid_to > horizon
-    }
+    lasting = {key for key, end in find_last_signing_times(known).items() if end > horizon}
     ends = [
         (certificate.subject, f"sha256:{certificate.sha256.hex()[:12]}", certificate.not_after)
         for certificate in known
         if any(b.holds(now) and b.office_id not in lasting for b in certificate.bindings)
     ]
-    for subject, name, end in [*ends, *_list_file_certificates(context)]:
+    for place, (subject, name, end) in enumerate([*ends, *_list_file_certificates(context)]):
         if end > horizon or len(findings.troubles) >= _MAX_FINDINGS:
             continue
         if end <= now and name in {_GATEWAY_CERTIFICATE, str(TLS_CHAIN)}:
@@ -105,7 +99,10 @@ def check_certificates(context: CheckContext, findings: CheckFindings) -> None:
         code = "doctor.certificate-urgent" if stage == min(days) else "doctor.certificate-ends"
         mark = f"{name} {stage} d"
         holder = get_common_name(subject)
-        findings.add(AxisError(code, subject=holder, name=name, days=left, mark=mark))
+        problem = "doctor.office-certificate" if place < len(ends) else None
+        findings.add(
+            AxisError(code, problem=problem, subject=holder, name=name, days=left, mark=mark)
+        )
 
 
 def check_tokens(context: CheckContext, findings: CheckFindings) -> None:

@@ -20,6 +20,7 @@ from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.note import COSIGNATURE, VerifierKey
+from axis.operations.doctor.runner import run_checks
 from axis.operations.doctor.traffic import compute_working_time, find_unusual_silence
 from axis.operations.doctor.trust import check_paths
 from axis.operations.doctor.values import CheckContext, CheckFindings, CheckStatus
@@ -155,6 +156,8 @@ def test_expiring_certificates_and_revocation_lists_are_found_in_time(axis: Inst
     end = end if isinstance(end, datetime) else datetime.fromtimestamp(end / 1e6, UTC)
     left = (end - now()).days
     assert codes(settings, "certificates", now=later(left - 40)) == ["doctor.certificate-ends"]
+    (outcome,) = run_checks(settings, ["certificates"], now=later(left - 40))
+    assert outcome.troubles[0].facts["problem"] == "doctor.office-certificate"
     with transaction(axis.engine) as connection:
         term = CredentialValidity(created_at=now(), expires_at=end)
         insert_token(
