@@ -40,9 +40,12 @@ _MAX_SEARCH_WORDS: Final = 12
 _NEARBY_ENTRIES: Final = 200
 
 
+#: The value of ``is_untouched`` for a recall or update that the office must still answer.
+UNANSWERED: Final = 2
 #: The conditions of the work lists. The parameter is today's date.
 WORK_LISTS: Final = {
     "unregistered": "is_untouched and ? is not null",
+    "unanswered": f"is_untouched = {UNANSWERED} and ? is not null",
     "urgent": "is_urgent and ? is not null",
     "due": "due_on >= ?",
     "overdue": "due_on < ?",
@@ -225,6 +228,12 @@ class DocumentRegister:
         if offset > before or total == window:
             total = self._execute(f"select count(*) {matches}", values).fetchone()[0]
         return RegisterPage(entries=entries, total=total, order=ids)
+
+    def count_awaiting(self) -> int:
+        """Count the incoming entries that are unread, or read but still need an answer."""
+        query = "select count(*) from register_work where is_untouched = ? and rank > ?"
+        opened: int = self._execute(query, (UNANSWERED, RANK_UNREAD)).fetchone()[0]
+        return opened + self.count("in", up_to_rank=RANK_UNREAD)
 
     def list_urgent(self, *, limit: int) -> list[RegisterEntry]:
         """Return the newest urgent documents that nobody has registered or answered yet."""

@@ -23,7 +23,7 @@ from adapters.agent.catch_up import list_restore_warnings
 from adapters.agent.compose import build_staff_note
 from adapters.agent.daily_backup import find_backup_problem
 from adapters.agent.folders import AgentFolders
-from adapters.agent.register import RANK_ALARM, RANK_UNREAD, DocumentRegister, RegisterEntry
+from adapters.agent.register import RANK_ALARM, DocumentRegister, RegisterEntry
 from adapters.agent.restore import find_restore_notice
 from adapters.agent.spool import AgentSpool
 from adapters.agent.web.labels import MailboxLabels
@@ -222,7 +222,7 @@ def render_page(
             "backup_problem": find_backup_problem(agent, request.spool, datetime.now(UTC)),
             "restore_notice": find_restore_notice(request.spool),
             "restore_warnings": list_restore_warnings(request.spool),
-            "unread_count": request.register.count("in", up_to_rank=RANK_UNREAD),
+            "unread_count": request.register.count_awaiting(),
             "problem_count": request.register.count("out", up_to_rank=RANK_ALARM),
             "urgent": request.register.list_urgent(limit=_MAX_URGENT_NOTICES),
         }

@@ -7,7 +7,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from adapters.agent.arrivals import list_incoming_changes
-from adapters.agent.register import DocumentRegister
+from adapters.agent.register import UNANSWERED, DocumentRegister
 from adapters.agent.spool import AgentSpool
 from adapters.agent.web.progress import find_due_date, get_incoming_state
 
@@ -34,7 +34,7 @@ def refresh_work_lists(spool: AgentSpool) -> bool:
             if state in _OPEN_STATES:
                 due_on = find_due_date(spool, entry) if entry.is_document else None
                 facts = (
-                    state in UNTOUCHED_STATES,
+                    UNANSWERED if state == "unanswered" else state in UNTOUCHED_STATES,
                     entry.summary.priority > 0,
                     due_on and str(due_on),
                 )
@@ -48,11 +48,11 @@ def refresh_work_lists(spool: AgentSpool) -> bool:
 
 
 def include_earlier_entries(spool: AgentSpool) -> None:
-    """Mark, once, the entries that an agent without work lists has saved."""
-    if not spool.get_value("work lists are complete"):
+    """Mark, once, the entries that an agent with fewer work lists has saved."""
+    if not spool.get_value("work lists have unanswered changes"):
         with spool.transaction():
             spool.connection.execute(
                 "insert or ignore into register_stale "
                 "select id from register where direction = 'in' order by at"
             )
-            spool.set_value("work lists are complete", "yes")
+            spool.set_value("work lists have unanswered changes", "yes")

@@ -51,6 +51,20 @@ def test_a_pending_recall_is_marked_in_every_list(agent, clerk):
     assert MailboxLabels("vi").state("recall-pending") not in str(print_register(clerk))
 
 
+def test_an_opened_recall_is_counted_and_listed_until_it_is_answered(agent, clerk):
+    def read_work():
+        page = clerk.page("/incoming?work=unanswered")
+        return page.xpath("//*[@id='unread']/span/text()"), page.xpath("//tbody/tr/th/a/@href")
+
+    request = recall(agent, path := receive(agent))
+    assert read_work() == (["2"], [request])
+    for each in (path, request):
+        clerk.page(each)
+    assert read_work() == (["1"], [request])
+    clerk.post(f"{request}/status", code="15").raise_for_status()
+    assert read_work() == ([], [])
+
+
 def test_an_outgoing_document_is_marked_while_its_recall_waits(agent, clerk):
     path = clerk.send(recipients="G22")
     with agent.open_spool() as spool:  # as if the axis had accepted it
