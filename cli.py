@@ -318,7 +318,12 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     },
 }
 
-#: What ``axis --help`` shows: a heading, and one line for each command below it.
+#: The commands that ``axis --help`` shows.
+EVERYDAY: Final = frozenset(
+    {"status", "search", "stuck", "trace", "doctor", "office", "system", "cert", "admin"}
+    | {"serve", "retry", "redirect", "report", "backup", "audit"}
+)
+#: What ``axis help --all`` shows: a heading, and one line for each command below it.
 SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
     "Start here": {
         "status": "Show the state of the axis, a document or an office.",
@@ -468,6 +473,7 @@ axis = LazyCommandGroup(
     "axis",
     COMMANDS,
     sections=SECTIONS,
+    everyday=EVERYDAY,
     guesses=GUESSES,
     summaries={**SUMMARIES, **SUMMARIES_BELOW},
     callback=_open_session,

@@ -8,9 +8,20 @@ import re
 import pytest
 from click.testing import CliRunner, Result
 
+import cli
 from axis.commands.support.language import activate_language, detect_requested_language, translate
 from cli import axis
 from tests.support.project import commands, examples
+
+
+@pytest.mark.parametrize("lang", ["en", "vi"])
+def test_the_help_fits_a_screen_and_another_command_lists_the_rest(lang):
+    short, whole = (
+        _call("--lang", lang, *w, COLUMNS="80").output for w in (["--help"], ["help", "--all"])
+    )
+    assert len(short.splitlines()) <= 40
+    assert "axis help --all" in short
+    assert all(f"\n  {name} " in whole for name in cli.COMMANDS)
 
 
 def _call(*words: str, **environment: str) -> Result:

@@ -8,6 +8,7 @@ import sys
 
 import click
 import pytest
+from click.testing import CliRunner
 
 from cli import COMMANDS, SUMMARIES, axis
 from tests.support.paths import CHECKOUT
@@ -110,5 +111,5 @@ WorkdayCalendar().is_working_day(datetime.date(2026, 1, 1))
 
 
 def test_the_list_of_commands_is_in_the_help():
-    text = axis.get_help(click.Context(axis))
+    text = CliRunner().invoke(axis, ["help", "--all"]).output
     assert [word for word in COMMANDS if f"  {word} " not in text] == []

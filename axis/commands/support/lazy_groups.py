@@ -29,6 +29,7 @@ from axis.trust.roles import REQUIRED_READ_ROLES, REQUIRED_ROLES
 #: A command as ``module:attribute``, or the table of a subgroup.
 CommandTableEntry = str | Mapping[str, str | Mapping[str, str]]
 
+_ALL_KEY = "axis.all_commands"
 _MAX_SUGGESTIONS = 5  #: maximum number of suggestions for an unknown command
 #: A command would use only the last of several values of these options, so it refuses them.
 _FILTER_OPTIONS = frozenset(
@@ -50,6 +51,7 @@ class LazyCommandGroup(click.Group):
         *,
         summaries: Mapping[str, str],
         sections: Mapping[str, Collection[str]] | None = None,
+        everyday: Collection[str] = (),
         guesses: Mapping[str, Sequence[str]] | None = None,
         path: str = "",
         **rest: Any,
@@ -58,6 +60,7 @@ class LazyCommandGroup(click.Group):
         self._table = table
         self._summaries = summaries
         self._sections = sections or {}
+        self._everyday = everyday
         self._guesses = guesses or {}
         self._path = path
 
@@ -125,7 +128,8 @@ class LazyCommandGroup(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Look up a command by name, and suggest similar commands if it does not exist."""
         if args[0] == "help":
-            if not args[1:]:
+            if args[1:] in ([], ["--all"]):
+                ctx.meta[_ALL_KEY] = bool(args[1:])
                 click.echo(ctx.get_help())
                 ctx.exit()
             args = [*args[1:], "--help"]
@@ -157,14 +161,20 @@ class LazyCommandGroup(click.Group):
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the list of commands into the help text.
 
-        The top-level group lists them in sections, without importing them.
+        The top-level group lists its everyday commands in sections, without importing them.
         """
         if not self._sections:
             super().format_commands(ctx, formatter)
-        width = max((len(word) for word in self._table), default=0)
+            return
+        shown = self._table if ctx.meta.get(_ALL_KEY) else self._everyday
+        width = max(map(len, shown))
         for title, words in self._sections.items():
-            with formatter.section(translate(title)):
-                formatter.write_dl([(word.ljust(width), self._get_summary(word)) for word in words])
+            if rows := [(w.ljust(width), self._get_summary(w)) for w in words if w in shown]:
+                with formatter.section(translate(title)):
+                    formatter.write_dl(rows)
+        if shown is self._everyday:
+            formatter.write_paragraph()
+            formatter.write_text(translate("`axis help --all` lists all commands."))
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         """Return shell completions for a partial command name.
