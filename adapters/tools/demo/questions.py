@@ -65,13 +65,13 @@ class DemoTerminal:
 
 
 def show_status(terminal: DemoTerminal) -> None:
-    """Ask for the status of the delivered report and of the recalled directive."""
+    """Ask for the status of the delivered report, and who must answer the directive's recall."""
     terminal.reporter.check(
         terminal.run(f"status {REPORT_CODE.sign}") is not None,
         "the answer confirms that the report has arrived",
         "kết quả tra cứu xác nhận báo cáo đã đến nơi nhận",
     )
-    answer = terminal.run(f"status {DIRECTIVE_CODE.sign}", exit_code=1) or ""
+    answer = terminal.run(f"stuck --requests --document {DIRECTIVE_CODE.sign}") or ""
     terminal.reporter.check(
         all(get_office_name(code) in answer for code in COMMUNES),
         "the answer names the three communes that still have to answer the recall",

@@ -168,9 +168,15 @@ async def _send_malformed_packages(
         "5. Three invalid packages are sent, and the sender is told why each is refused",
         "5. Ba gói tin không hợp lệ được gửi đi, nơi gửi được báo lý do từ chối từng gói",
     )
-    signed = offices.sign(GOVERNMENT_OFFICE, directive.package)
+
+    def renumber(number: bytes) -> bytes:
+        return directive.package.replace(b">7816<", b">%b<" % number).replace(
+            b",7816/", b",%b/" % number
+        )
+
+    signed = offices.sign(GOVERNMENT_OFFICE, renumber(b"7901"))
     cut = signed[: len(signed) // 2]
-    nobody = directive.package.replace(
+    nobody = renumber(b"7902").replace(
         f"OrganId>{COMMUNES[0]}<".encode(), b"OrganId>000.99.99.X99<"
     )
     altered = signed.replace("kết nối, liên thông".encode(), "ngắt kết nối, liên".encode(), 1)
