@@ -226,7 +226,7 @@ def run(folder: Path, vxp: str | None, may_enroll: bool) -> None:
 def open_(folder: Path, no_browser: bool, as_json: bool) -> None:
     """Open the running agent's mailbox in a browser.
 
-    Anyone who may write to the ``outbox`` folder can use this command. The link works once, within
+    Anyone who may write to the `outbox` folder can use this command. The link works once, within
     two minutes, and only on this computer. The session lasts for 12 hours.
 
     \b

@@ -90,7 +90,7 @@ _LABELS: Final[Sequence[tuple[object, BilingualText]]] = (
     (SystemReachability.OUTSIDE, BilingualText(vi="qua Trục quốc gia", en="via the national axis")),
     (SystemReachability.NO_SYSTEM, BilingualText(vi="chưa có hệ thống", en="no system")),
     (OperatorAction.RETRY, BilingualText(vi="Thử lại", en="Retry")),
-    (OperatorAction.RELEASE, BilingualText(vi="Cho chuyển tiếp", en="Release")),
+    (OperatorAction.RELEASE, BilingualText(vi="Cho gửi tiếp", en="Release")),
     (OperatorAction.PARK, BilingualText(vi="Tạm dừng", en="Park")),
     (OperatorAction.REDIRECT, BilingualText(vi="Chuyển hướng", en="Redirect")),
     (OperatorAction.GIVE_UP, BilingualText(vi="Hủy chuyển phát", en="Give up")),
@@ -131,8 +131,7 @@ _ACTION_DESCRIPTIONS: Final[Mapping[OperatorAction, BilingualText]] = {
         en="Resumes deliveries that are held, parked or refused by the national axis.",
     ),
     OperatorAction.PARK: BilingualText(
-        vi="Tạm dừng lượt chuyển phát cho đến khi được cho chuyển tiếp. Có thể hoàn tác thao tác "
-        "này.",
+        vi="Tạm dừng lượt chuyển phát cho đến khi được cho gửi tiếp. Có thể hoàn tác thao tác này.",
         en="Suspends the delivery until it is released. This action can be undone.",
     ),
     OperatorAction.REDIRECT: BilingualText(

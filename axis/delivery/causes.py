@@ -208,7 +208,7 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         en="the document was resent",
         vi="văn bản được gửi lại",
         next_en="delivery resumes automatically within a few seconds",
-        next_vi="văn bản sẽ tự động được chuyển tiếp sau vài giây",
+        next_vi="văn bản sẽ tự động được gửi tiếp sau vài giây",
     ),
     "divided": DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
@@ -259,22 +259,22 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         en="parked by the operator",
         vi="đơn vị vận hành Trục đã tạm dừng chuyển phát",
         next_en="the delivery stays parked until it is released manually or expires",
-        next_vi="văn bản tạm dừng cho đến khi được cho chuyển tiếp hoặc quá hạn chuyển phát",
+        next_vi="văn bản tạm dừng cho đến khi được cho gửi tiếp hoặc quá hạn chuyển phát",
     ),
     "quarantined": DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
         en="quarantined because an attachment may be harmful; the operator can release a safe one",
         vi="bị cách ly vì tệp đính kèm có thể gây hại; nếu tệp an toàn, hãy đề nghị đơn vị vận "
-        "hành Trục cho chuyển tiếp",
+        "hành Trục cho gửi tiếp",
         next_en="check the attachment, then release or cancel the delivery",
-        next_vi="kiểm tra tệp đính kèm, sau đó cho chuyển tiếp hoặc hủy lượt chuyển phát",
+        next_vi="kiểm tra tệp đính kèm, sau đó cho gửi tiếp hoặc hủy lượt chuyển phát",
     ),
     "earlier-version": DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
         en="waiting for an earlier version of the document, which is held or parked",
         vi="chờ phiên bản trước của văn bản, hiện đang tạm giữ hoặc tạm dừng",
         next_en="release or cancel the earlier version; this delivery then follows automatically",
-        next_vi="cho chuyển tiếp hoặc hủy phiên bản trước; văn bản này sẽ được chuyển ngay sau đó",
+        next_vi="cho gửi tiếp hoặc hủy phiên bản trước; văn bản này sẽ được chuyển ngay sau đó",
     ),
     "superseded": DeliveryCause(
         owner=ResponsibleParty.NOBODY,
@@ -441,14 +441,14 @@ WAITING_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         en="the delivery is held",
         vi="văn bản đang bị tạm giữ",
         next_en="release or redirect the delivery",
-        next_vi="cho chuyển tiếp hoặc chuyển hướng văn bản",
+        next_vi="cho gửi tiếp hoặc chuyển hướng văn bản",
     ),
     "waits-parked": DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
         en="the delivery is parked",
         vi="văn bản đang tạm dừng chuyển phát",
         next_en="release the delivery once the problem is resolved",
-        next_vi="cho chuyển tiếp văn bản sau khi đã khắc phục nguyên nhân",
+        next_vi="cho gửi tiếp văn bản sau khi đã khắc phục nguyên nhân",
     ),
 }
 
@@ -493,7 +493,7 @@ UNROUTED_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         vi="đơn vị vận hành Trục đã từ chối tại liên kết với Trục quốc gia",
         next_en="the sender should send it again or by other means; `axis peer retry` can still "
         "deliver it",
-        next_vi="nơi gửi cần gửi lại hoặc gửi bằng hình thức khác; vẫn có thể chuyển tiếp bằng "
+        next_vi="nơi gửi cần gửi lại hoặc gửi bằng hình thức khác; vẫn có thể gửi tiếp bằng "
         "`axis peer retry`",
     ),
     UnroutedCause.LEFT: DeliveryCause(

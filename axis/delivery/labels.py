@@ -38,9 +38,9 @@ BUSINESS_STATUS_LABELS: Final[Mapping[str, BilingualText]] = {
     "04": BilingualText(en="04, assigned", vi="04, đã phân công"),
     "05": BilingualText(en="05, in progress", vi="05, đang xử lý"),
     "06": BilingualText(en="06, completed", vi="06, hoàn thành"),
-    "13": BilingualText(en="13, recall requested", vi="13, yêu cầu lấy lại văn bản"),
-    "15": BilingualText(en="15, update or recall accepted", vi="15, đồng ý cập nhật hoặc lấy lại"),
-    "16": BilingualText(en="16, update or recall refused", vi="16, từ chối cập nhật hoặc lấy lại"),
+    "13": BilingualText(en="13, recall requested", vi="13, yêu cầu thu hồi"),
+    "15": BilingualText(en="15, update or recall accepted", vi="15, đồng ý cập nhật hoặc thu hồi"),
+    "16": BilingualText(en="16, update or recall refused", vi="16, từ chối cập nhật hoặc thu hồi"),
 }
 
 REQUEST_OUTCOME_LABELS: Final[Mapping[ChangeOutcome, BilingualLabel]] = {

@@ -144,7 +144,7 @@ FORMS: Final = (
         command="attachment unblock",
         section=SECTION,
         description=BilingualText(
-            vi="Lượt chuyển phát đã bị cách ly vẫn bị giữ cho đến khi được cho chuyển tiếp.",
+            vi="Lượt chuyển phát đã bị cách ly vẫn bị giữ cho đến khi được cho gửi tiếp.",
             en="Deliveries that are already in quarantine stay there until an operator releases "
             "them.",
         ),

@@ -16,7 +16,7 @@ from axis.commands.support.session import CommandSession
 @click.command
 @click.pass_obj
 def init(session: CommandSession) -> None:
-    """Create the keys configured in the ``[audit]`` settings.
+    """Create the keys configured in the [audit] settings.
 
     With these keys, auditors do not need access to the notary's keys.
 

@@ -135,7 +135,7 @@ def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None
 def revoke(session: CommandSession, secret_id: str, as_json: bool) -> None:
     """Revoke a shared secret.
 
-    SECRET is the ID shown by the ``list`` command. The revocation takes effect within a second.
+    SECRET is the ID shown by the `list` command. The revocation takes effect within a second.
 
     \b
     Examples:

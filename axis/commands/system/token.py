@@ -132,7 +132,7 @@ def list_(session: CommandSession, system_id: str | None, as_json: bool) -> None
 def revoke(session: CommandSession, token_id: str, as_json: bool) -> None:
     """Revoke an access token.
 
-    TOKEN is the ID shown by the ``list`` command. The revocation takes effect within a second.
+    TOKEN is the ID shown by the `list` command. The revocation takes effect within a second.
 
     \b
     Examples:

@@ -164,7 +164,7 @@ ALL_CHECKS: Final = (
         en="the intake queue has a consumer and no backlog",
         vi="hàng đợi tiếp nhận có tiến trình xử lý và không bị ùn ứ",
         why_en="if no relay is running, senders receive no validation results",
-        why_vi="nếu tiến trình chuyển tiếp không chạy, nơi gửi sẽ không nhận được kết quả kiểm tra",
+        why_vi="nếu tiến trình định tuyến không chạy, nơi gửi sẽ không nhận được kết quả kiểm tra",
         needs=_NEEDS_BROKER,
     ),
     HealthCheck(
@@ -311,7 +311,7 @@ ALL_CHECKS: Final = (
         "sử dụng được",
         why_en="an unreadable file stops the relay, and an unusable CA certificate causes "
         "packages from that CA's offices to be refused",
-        why_vi="tệp không đọc được sẽ làm dừng tiến trình chuyển tiếp; chứng thư số của CA bị lỗi "
+        why_vi="tệp không đọc được sẽ làm dừng tiến trình định tuyến; chứng thư số của CA bị lỗi "
         "sẽ khiến văn bản của các cơ quan dùng CA đó bị từ chối",
     ),
     HealthCheck(

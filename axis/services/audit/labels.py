@@ -137,7 +137,16 @@ LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, BilingualText]]] = {
             en="refused, and submitted again", vi="bị từ chối, sau đó được gửi lại"
         ),
     },
-    "status": BUSINESS_STATUS_LABELS,
+    # Stored audit files are verified with these words, which are those of the standard.
+    "status": {
+        **BUSINESS_STATUS_LABELS,
+        "13": BilingualText(en="13, recall requested", vi="13, yêu cầu lấy lại văn bản"),
+        **{
+            code: BilingualText(en=label.en, vi=label.vi.replace("thu hồi", "lấy lại"))
+            for code in ("15", "16")
+            if (label := BUSINESS_STATUS_LABELS[code])
+        },
+    },
     "reason": _REASON_LABELS,
     "weak": WEAKNESS_LABELS,
 }

@@ -69,7 +69,7 @@ _TEXTS: Final = {
     ),
     "parked": BilingualText(
         en="Parked packages, which stay here until they are released",
-        vi="Gói tin đang tạm dừng, ở lại Trục cho đến khi được cho chuyển tiếp",
+        vi="Gói tin đang tạm dừng, ở lại Trục cho đến khi được cho gửi tiếp",
     ),
     "fetched": BilingualText(
         en="Fetched but unconfirmed packages, which stay with the local system",

@@ -63,7 +63,7 @@ SENT_COLUMNS: Final = ColumnGroup(
         _make_column(
             "documents",
             "Văn bản gửi",
-            "Documents",
+            "Documents sent",
             "số gói tin văn bản được Trục tiếp nhận trong kỳ",
             "document packages accepted during the reporting period",
         ),

@@ -19,6 +19,7 @@ _LABEL_HEADINGS: Final = {
     "type": BilingualText(vi="Loại", en="Type"),
 }
 _PERIOD_HEADINGS: Final = {
+    "documents": BilingualText(vi="Văn bản gửi", en="Documents"),
     "sent_in_time": BilingualText(vi="Gửi đúng hạn", en="Sent in time"),
     "strong": BilingualText(vi="Ký số mạnh", en="Strong"),
     "weak": BilingualText(vi="Ký số yếu", en="Weak"),

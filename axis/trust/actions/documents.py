@@ -61,7 +61,7 @@ ACTIONS: Final = {
         read_role=AdminRole.READER,
         records_answer=True,
         marks_entries=True,
-        title=Text("Release", "Cho chuyển tiếp"),
+        title=Text("Release", "Cho gửi tiếp"),
         sentence=Text("released deliveries", "cho tiếp tục chuyển phát"),
         variants={
             "recipients": Text(

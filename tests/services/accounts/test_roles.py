@@ -78,6 +78,7 @@ def test_the_derived_tables_have_every_row_of_version_1_2(tmp_path) -> None:
     )
     added = {key for key in new["sentences"] if key.endswith(("+recipients", "+requested"))}
     new["sentences"] = {key: text for key, text in new["sentences"].items() if key not in added}
+    old["titles"]["release"][1] = new["titles"]["release"][1]  # its wording was ambiguous
     assert new == old
 
 

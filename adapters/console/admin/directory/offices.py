@@ -228,7 +228,7 @@ FORMS: Final = (
         section=SECTION,
         description=BilingualText(
             vi="Áp dụng cho cơ quan đang tạm ngừng hoặc chưa hoạt động. Văn bản đang tạm giữ sẽ "
-            "được chuyển tiếp tự động.",
+            "được gửi tiếp tự động.",
             en="Activate a suspended or planned office. Its held documents are then released.",
         ),
         fields=(OFFICE_FIELD, START_FIELD, OPTIONAL_BASIS_FIELD),
