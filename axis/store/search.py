@@ -49,6 +49,11 @@ STATEMENT_TIMEOUT_MS: Final = 4000
 
 SearchCursor = tuple[datetime, UUID]
 _P: Final = PACKAGE.c
+#: Compiling a count, or starting workers for it, takes longer than most counts do.
+_SIMPLE_PLANS: Final = sa.text(
+    "select set_config('jit', 'off', true),"
+    " set_config('max_parallel_workers_per_gather', '0', true)"
+)
 
 
 class DocumentStatusFilter(StrEnum):
@@ -118,7 +123,7 @@ class PackageSearch:
         """Select the packages with one of ``names`` or all ``words``, and those in ``also``."""
         self._connection = connection
         if connection.dialect.name == "postgresql":
-            connection.execute(sa.text("set local jit = off"))
+            connection.execute(_SIMPLE_PLANS)
         parts = list_package_criteria(wanted.criteria, wanted.only_of)
         listed = build_listed_filter(connection)
         self._starts = [build_id_filter(_P.id, also)] if also else []
