@@ -132,6 +132,9 @@ class PackageSearch:
             named = names.build_filter() & (listed | build_id_filter(_P.id, names.package_ids))
             self._add([[Alternative(named)], *parts], sa.true(), sa.true())
         if words:
+            if connection.dialect.name == "postgresql":
+                # The planner would join some thousand matches by reading all packages.
+                connection.execute(sa.text("set local enable_seqscan = off"))
             ids = match_unindexed_packages(connection, list(words))
             self._add([[Alternative(build_id_filter(_P.id, ids))], *parts], listed, listed)
             key = DOCUMENT_SEARCH.c.package_id

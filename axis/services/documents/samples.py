@@ -51,7 +51,7 @@ class RecipientSampler:
         """
         found: dict[UUID, tuple[Delivery, int]] = {}
         sample = partial(store.sample_deliveries, connection, each=self.each)
-        if groups and build_recipient_filter(self.selection, None) is not sa.true():
+        if build_recipient_filter(self.selection, None) is not sa.true():
             chosen = build_recipient_filter(self.selection, self.scope)
             counted = group_deliveries(connection, {group.package_id for group in groups}, chosen)
             kinds = {group[:3] for group in groups}

@@ -349,7 +349,7 @@ class SelectionResolver:
         return list_unrouted_packages(
             self.engine,
             self.settings,
-            offices=build_office_set(self.load_directory(), self.scope.office_ids),
+            offices=partial(build_office_set, self.load_directory(), self.scope.office_ids),
             system_ids=self.scope.system_ids,
         )
 

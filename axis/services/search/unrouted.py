@@ -6,7 +6,7 @@ have no row in the table of packages, so their headers are read from their bytes
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -154,7 +154,7 @@ def list_unrouted_packages(
     engine: sa.Engine,
     settings: Settings,
     *,
-    offices: OfficeSet | None = None,
+    offices: OfficeSet | Callable[[], OfficeSet] | None = None,
     system_ids: frozenset[str] = frozenset(),
     is_brief: bool = False,
 ) -> list[UnroutedPackage]:
@@ -162,6 +162,7 @@ def list_unrouted_packages(
 
     ``offices`` and ``system_ids`` limit them to what a restricted account may see: what its own
     systems have submitted, and what a link holds for its offices without having refused it.
+    A function in ``offices`` is called only if there are such packages.
     With ``is_brief``, the packages that only wait for their validation are left out.
 
     Raises:
@@ -175,8 +176,9 @@ def list_unrouted_packages(
         found += [_build_held(item) for item in items if item.state in _HELD_CAUSES]
         found = _add_stored_packages(connection, found) if found else []
     found.sort(key=lambda each: (each.since, each.package.id), reverse=True)
-    if offices is not None:
-        visible = (_limit_to_offices(each, offices, system_ids) for each in found)
+    if found and offices is not None:
+        own = offices() if callable(offices) else offices
+        visible = (_limit_to_offices(each, own, system_ids) for each in found)
         found = list(filter(None, visible))
     return _read_missing_headers(engine, settings, found)
 

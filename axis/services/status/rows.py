@@ -161,7 +161,8 @@ def report_recipients(
         for delivery in list_package_deliveries(connection, small) if small else ():
             deliveries[delivery.package_id].append(delivery)
         groups = [group for result in large for group in result.groups if _is_open(group)]
-        for delivery, count in sampler.sample_deliveries(connection, groups) if sampler else ():
+        sample = sampler.sample_deliveries(connection, groups) if sampler and groups else ()
+        for delivery, count in sample:
             deliveries[delivery.package_id].append(delivery)
             counts[delivery.package_id][delivery.office_id] = count
     states = {
