@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from adapters.console.naming import get_current_directory, make_system_name_lookup
@@ -66,8 +66,8 @@ class ConnectionSummary:
     provinces: Sequence[ProvinceReachability]
     tiles: Sequence[ReachabilityTile]
     silent: Sequence[UnresponsiveSystem]  #: the most pressing first
-    #: if at most one province uses the axis, the first offices that do, which replace the map
-    few: Sequence[OfficeReachability] | None
+    #: if at most one province uses the axis, lists the first offices that do, in place of the map
+    list_few: Callable[[], Sequence[OfficeReachability]] | None
 
     @property
     def local(self) -> int:
@@ -118,7 +118,9 @@ def summarize_connections(found: ConnectionSnapshot) -> ConnectionSummary:
     served = [g for g in found.groups if g.system_id and not directory.is_peer(g.system_id)]
     is_national = len({group.province_id for group in served} - {None, ""}) > 1
     return ConnectionSummary(
-        few=None if is_national else found.list_offices(served, limit=_MAX_LISTED_OFFICES),
+        list_few=None
+        if is_national
+        else lambda: found.list_offices(served, limit=_MAX_LISTED_OFFICES),
         offices=found.count_offices(found.groups),
         provinces=provinces,
         tiles=[ReachabilityTile(tile, by_code.get(tile.code)) for tile in PROVINCE_TILES],

@@ -186,6 +186,7 @@ def _look_at_axis(session: CommandSession, options: Mapping[str, Any]) -> _Answe
         resolver.load_directory(),
         now=resolver.now,
         lang=session.lang,
+        with_urgent=True,
     )
     code = {FlowState.FLOWING: _YES, FlowState.UNKNOWN: _NOT_YET}.get(overview.flow, _NO)
     show = partial(print_overview, session, overview, as_json=options["as_json"])

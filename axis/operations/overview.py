@@ -173,8 +173,11 @@ def load_overview(
     now: datetime,
     lang: Lang,
     scope: ProvinceScope | None = None,
+    with_urgent: bool = False,
 ) -> Overview:
     """Return the overview. An account that is limited to a province gets no alarms or documents.
+
+    With ``with_urgent``, the task about stuck deliveries names overdue urgent documents.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -209,7 +212,7 @@ def load_overview(
     ]
     alarms, named = list[OverviewAlarm](), list[Package]()
     if scope is None:
-        late = compute_late_thresholds(settings, now)
+        late = compute_late_thresholds(settings, now) if with_urgent else None
         tasks = [_add_documents(engine, unrouted, task, late) for task in tasks]
         steps = load_checklist(engine, settings, directory, own, links, now=now)
         if pending := [step for step in steps if not step.is_done]:
@@ -296,12 +299,15 @@ def _get_days_left(record: AlarmRecord) -> float:
 
 
 def _add_documents(
-    engine: sa.Engine, unrouted: Sequence[UnroutedPackage], task: ProvinceTask, late: LateThresholds
+    engine: sa.Engine,
+    unrouted: Sequence[UnroutedPackage],
+    task: ProvinceTask,
+    late: LateThresholds | None,
 ) -> ProvinceTask:
     ids: Iterable[UUID | None] = ()
     filters = {
         "refused": DeliveryFilter(system_id=task.link_id, cause=LinkCause.REFUSED.value),
-        "stuck": DeliveryFilter(overdue=late, is_urgent=True),
+        "stuck": late and DeliveryFilter(overdue=late, is_urgent=True),
     }
     if chosen := filters.get(task.name):
         ids = (match.delivery.package_id for match in find_deliveries(engine, chosen, limit=50))
