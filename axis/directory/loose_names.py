@@ -44,13 +44,18 @@ _INNER_PUNCTUATION: Final = re.compile(r"[^\W\d][^\w\s]+[^\W\d]")
 _SPACED_AMPERSAND: Final = re.compile(r"\b(\w\w)\s*&\s*(\w\w)\b")
 
 
-def squeeze_name(name: str) -> str:
-    """Return a name's letters without any separators, followed by its abbreviations."""
+def squeeze_name(name: str, *, marks_words: bool = False) -> str:
+    """Return a name's letters without any separators, followed by its abbreviations.
+
+    With ``marks_words``, each word and abbreviation begins with a capital.
+    """
     written = _list_words(name)
     full = " ".join(ABBREVIATIONS.get(word, word) for word in written)
     short = [short for short, long in ABBREVIATIONS.items() if long in full]
     if full.startswith(("so ", "bo ")):
         short.append("".join(word[0] for word in full.split() if word != "va"))
+    if marks_words:
+        full, short = full.title(), [each.capitalize() for each in short]
     return " ".join([full.replace(" ", ""), *short])
 
 

@@ -6,10 +6,12 @@ order. Former names count too, so an old name finds the office under its new nam
 
 from __future__ import annotations
 
+import re
 from bisect import bisect_left, insort
 from collections.abc import Collection, Iterable, Iterator
 from copy import copy
 from datetime import datetime
+from itertools import pairwise
 from typing import Final
 
 from axis.directory.loose_names import list_loose_terms, squeeze_name
@@ -128,13 +130,17 @@ class OfficeNameIndex:
             everyone = (record.office_id for record in self._directory.iter_records())
             self._letters = {key: self._squeeze_names(key) for key in everyone}
         found = self._letters
-        for term in set(terms):
-            found = {key: letters for key, letters in found.items() if term in letters}
+        for previous, term in dict.fromkeys(pairwise(["\0", *terms])):
+            # A term begins a word or continues the previous one. "Nghệ" is not in "Long Hẹ".
+            first, rest, joined = map(re.escape, (term[0].upper(), term[1:], previous + term))
+            fits = re.compile(f"{first}(?i:{rest})|(?i:{joined})").search
+            found = {key: letters for key, letters in found.items() if fits(letters)}
         return set(found)
 
     def _squeeze_names(self, office_id: str) -> str:
         record = self._directory.get_record(office_id)
-        return " ".join(squeeze_name(fact.name) for fact in record.names) if record else ""
+        names = record.names if record else ()
+        return " ".join(squeeze_name(fact.name, marks_words=True) for fact in names)
 
     def _iter_prefix_matches(self, prefix: str) -> Iterator[set[str]]:
         index = bisect_left(self._words, prefix)

@@ -11,16 +11,23 @@ _WHOLE_NAME: Final = re.compile(
     r"(?!\d\d?/\d\d?/\d+$)[^\s/]{0,99}\d[^\s/]{0,99}/\S+|[0-9a-fA-F-]{24,64}"
 )
 _CODE: Final = re.compile(r"[\w.-]{0,64}\d[\w.-]{0,64}")
-_SEPARATOR: Final = re.compile(r"[,;|\t\r\n]")
+_SEPARATOR: Final = re.compile(r"[;|\t\r\n]")
 #: What editors, spreadsheets and sentences put around a name.
 _SURROUNDINGS: Final = " \t\r\n\u00a0\u200b\ufeff,;|.\"'“”‘’•-"
-_CONJUNCTIONS: Final = frozenset({"", "&", "and", "va", "và"})
+_FILLERS: Final = frozenset({"", "&", "and", "va", "và", "so", "số", "số:"})
 
 
-def split_names(texts: Iterable[str]) -> list[str]:
-    """Return the names in some texts. A space separates only codes and document numbers."""
-    names: list[str] = []
-    for piece in (piece for text in texts for piece in _SEPARATOR.split(text)):
+def split_names(texts: Iterable[str], *, is_gradual: bool = False) -> list[str]:
+    """Return the names in some texts. A space separates only codes and document numbers.
+
+    With ``is_gradual``, a text keeps its commas if it has other separators, because a name can have
+    a comma.
+    """
+    names, pieces = list[str](), list[str]()
+    for text in texts:
+        parts = _SEPARATOR.split(text)
+        pieces += parts if is_gradual and parts[1:] else ",".join(parts).split(",")
+    for piece in pieces:
         words = _list_words(piece)
         is_list = all(_CODE.fullmatch(word) or _WHOLE_NAME.fullmatch(word) for word in words)
         names += words if is_list else [piece.strip(_SURROUNDINGS)]
@@ -44,4 +51,4 @@ def split_document_names(
 
 def _list_words(text: str) -> list[str]:
     words = (word.strip(_SURROUNDINGS) for word in text.split())
-    return [word for word in words if word.lower() not in _CONJUNCTIONS]
+    return [word for word in words if word.lower() not in _FILLERS]

@@ -126,14 +126,15 @@ def test_a_citation_is_taken_with_its_date_and_sender(desk: Desk):
     day = f"{desk.world.package(other).issued_on:%d/%m/%Y}"
     (found,) = desk.rows("status", f"Công văn số {CIRCULAR} ngày {day} của UBND tỉnh Cao Bằng")
     assert found["package_id"] == str(other)
-    for rest in ("ngày 02/01/2001", "ngày 30/02", "của Sở Không Có", "Bộ Y tế", HELD, "3680"):
+    for rest in ("ngày 02/01/2001", "ngày 30/02", "của Sở Không Có", "Bộ Y tế", "3680"):
         assert desk.refusal("status", f"số {FIVE} {rest}") == "selection.excluded", rest
     desk.send(51, H41, subject=f"V/v triển khai Công văn số {FIVE} về bồi dưỡng")
     for subject in (f"V/v triển khai Công văn số {FIVE} về bồi dưỡng", "V/v bồi dưỡng"):
         assert list_numbers(desk.rows("status", subject)) == ["51/VPCP-TTĐT"]
     assert list_numbers(desk.rows("status", f"Công văn số {FIVE} V/v thu thuế")) == [FIVE]
     assert list_numbers(desk.rows("status", "công văn 3680")) == [HELD]
-    assert list_numbers(desk.rows("status", f"{FIVE}, {HELD}")) == [FIVE, HELD]
+    for text in (f"{FIVE}, {HELD}", f"số {FIVE} {HELD}"):
+        assert list_numbers(desk.rows("status", text)) == [FIVE, HELD]
     assert desk.rows("status", f"công văn khẩn {CIRCULAR} {day} Cao Bằng") == [found]
     desk.send(52, H41, subject=f"V/v {FIVE} thu thuế")
     assert desk.refusal("status", f"V/v {FIVE} thu thuế") == "document.ambiguous"

@@ -15,6 +15,17 @@ for (const field of document.querySelectorAll("[maxlength]")) {
   });
 }
 
+// A browser joins pasted lines with spaces, after which the names in a column cannot be told apart.
+for (const field of document.querySelectorAll(".filters input")) {
+  field.addEventListener("paste", (event) => {
+    const lines = event.clipboardData.getData("text").trim().split(/\s*[\r\n]\s*/);
+    if (lines.length < 2 || field.selectionStart === null) return;
+    event.preventDefault();
+    field.setRangeText(lines.join("; "), field.selectionStart, field.selectionEnd, "end");
+    field.dispatchEvent(new Event("input"));
+  });
+}
+
 for (const all of document.querySelectorAll("input[data-marks]")) {
   const marked = () => [...all.form.elements[all.dataset.marks + ""].length === undefined
     ? [all.form.elements[all.dataset.marks]]

@@ -8,6 +8,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+import click
+
 from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.language import translate
 from axis.commands.support.output import is_table_output, print_line, print_message, print_paragraph
@@ -46,6 +48,8 @@ def find_document(
     from axis.delivery.selection import Selection
     from axis.services.documents.reading import MAX_LISTED_CANDIDATES, build_ambiguity_error
 
+    if split_arguments([name])[1:]:
+        raise click.UsageError(translate("give one document here; `axis status` takes several"))
     resolver, text, selection = (
         session.resolver,
         replace_file_by_digest(name),

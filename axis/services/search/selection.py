@@ -44,6 +44,7 @@ from axis.directory.values import Office, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.lists import split_names
 from axis.formats.periods import format_minute, parse_period
+from axis.formats.spelling import fold_diacritics
 from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
 from axis.settings import Settings
 from axis.store.access_log import select_account_names
@@ -135,11 +136,15 @@ class SelectionResolver:
         try:
             return texts, find(texts)
         except AxisError as error:
-            names = split_names(texts)
+            names = split_names(texts, is_gradual=True)
             # An action must not change more than what was named beyond doubt.
             if self.is_for_action or not error.code.endswith("unknown") or names in ([], texts):
                 raise
-        return self._find_listed(names, find)
+        # Of several values, only those that name nothing are split.
+        parts = texts if texts[1:] else names
+        if len(parts) <= MAX_VALUES:
+            parts = [name for part in parts for name in self._find_listed([part], find)[0]]
+        return self._find_listed(parts, find)
 
     def _resolve_part(
         self, part: str, texts: Sequence[str], senders: OfficeSet | None
@@ -269,7 +274,7 @@ class SelectionResolver:
                 self.province.require_offices(ids)
             offices = (directory.get_office(key, at or self.now) for key in dict.fromkeys(ids))
             return directory, list(filter(None, offices))
-        found = match_office_names(self._names, code, at or self.now, within=self._within)
+        found = self._match_office(code, at or self.now)
         if is_top:
             named = {office.office_id for office in found}
             tops = [office for office in found if office.parent_id not in named]
@@ -279,6 +284,21 @@ class SelectionResolver:
             raise AxisError("office.unknown", code=text, at=(at or self.now).isoformat())
         self._require_single(text, [f"{office.code} ({office.name})" for office in found])
         return self.load_directory(), found
+
+    def _match_office(self, text: str, at: datetime) -> list[Office]:
+        """Return the offices with a name, which a place may follow: ``xã Ba Xa, Nghệ An``."""
+        match = partial(match_office_names, self._names, at=at)
+        name, _, place = text.rpartition(",")
+        if (found := match(text, within=self._within)) or not name:
+            return found
+        # A whole name after the comma is the next item of a list.
+        parents = {
+            office.office_id
+            for office in match(place, within=self._within)
+            if not fold_diacritics(office.name).startswith(fold_diacritics(place))
+        }
+        below = frozenset(expand_with_subordinates(self.load_directory(), parents))
+        return match(name, within=below if self._within is None else below & self._within)
 
     def find_systems(self, text: str) -> dict[str, str]:
         """Return the names of the systems that an id or some words stand for, by id.
