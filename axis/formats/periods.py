@@ -20,6 +20,7 @@ from axis.formats.spelling import fold_diacritics
 Span = tuple[datetime, datetime]  #: a start and an exclusive end
 
 _MONTH_NAMES: Final = "mo mon month months thang"
+_YEAR_NAMES: Final = "y year years nam"
 #: Seconds in each unit of a duration, by its name without diacritics.
 _UNIT_SECONDS: Final = {
     name: seconds
@@ -30,6 +31,7 @@ _UNIT_SECONDS: Final = {
         ("d day days ngay", 86_400),
         ("w week weeks tuan", 604_800),
         (_MONTH_NAMES, 30 * 86_400),
+        (_YEAR_NAMES, 365 * 86_400),
     )
     for name in names.split()
 }
@@ -44,15 +46,19 @@ _NAMED_PERIODS: Final = {
         (("last week", "tuan truoc"), "week", 1),
         (("this month", "thang nay"), "month", 0),
         (("last month", "thang truoc"), "month", 1),
+        (("this year", "nam nay"), "year", 0),
+        (("last year", "nam truoc", "nam ngoai"), "year", 1),
     )
     for name in names
 }
 _TIME_OF_DAY: Final = re.compile(
-    r"(?:(?P<before>[^\d]+) )?(\d{1,2})[:hg](\d\d)(?::(\d\d))?(?: (?P<after>[^\d]+))?"
+    r"(?:(?P<before>[^\d]+) )?(\d{1,2})(?:[:hg](\d\d)(?::(\d\d))?|h)(?: (?P<after>[^\d]+))?"
 )
 _DAY_WITHOUT_YEAR: Final = re.compile(
     r"(?i)(?<![\d/.:+-])(\d\d?)(?:[/.-]| th[aá]ng )(\d\d?)(?![\w/.:-]|[ ,]+(?:n[aă]m|\d{4}))"
 )
+_MONTH_WITHOUT_YEAR: Final = re.compile(r"(?i)(?:th[aá]ng|qu[yý]) \d\d?")
+_BARE_TIME: Final = re.compile(r"(?i)\s*\d\d?[:hg]\d\d(?::\d\d)?\s*")
 #: A program's timestamp, which has seconds and a zone, is an instant without a length.
 _EXACT_TIME: Final = re.compile(r"(?i).*:\d\d:\d\d(?:[.,]\d+)?(?:z|[+-][\d:]+)")
 #: The unit in which a time of day is typed.
@@ -61,6 +67,7 @@ _TIME_UNITS: Final = (
     (re.compile(r"(?i)\d ?[:hg] ?\d\d(?![\d/.]|-\d\d?-)"), timedelta(minutes=1)),
     (re.compile(r"(?i)\d ?[hg]\b"), timedelta(hours=1)),
 )
+_DAY: Final = timedelta(days=1)
 _HALF_YEAR: Final = timedelta(days=183)
 _YEAR: Final = r"(?P<year>(?:19|20|21)\d\d)"
 _PARTS_OF_YEAR: Final = tuple(
@@ -147,6 +154,14 @@ def _read_both_ends(
     first = max((span for span in starts if span[0] < limit), default=min(starts, default=None))
     if starts and is_ahead and not is_dated:
         first = find_nearest(starts)
+    if first and is_dated:
+        end = ends[0][0].astimezone(VIETNAM_TIMEZONE)
+        start = first[0].astimezone(VIETNAM_TIMEZONE)
+        if starts[1:] and start.year != end.year and end - start > _HALF_YEAR:
+            raise AxisError("selection.year", text=since)  # the ends may be swapped
+        if _BARE_TIME.fullmatch(until or "") and start < first[1] < min(start + _DAY, end):
+            days = (end - start) // _DAY * _DAY  # it is the first such time after the start
+            return first, (ends[0][0] - days, ends[0][1] - days)
     if is_dated or not ends:
         return first, next(iter(ends), None)
     if first is None:
@@ -182,12 +197,16 @@ def _list_spans(text: str, now: datetime, year: int) -> list[Span]:
     """Return the period that a text names, or without a year, one in each of the nearby years."""
     if len(text) > _MAX_CHARS:
         raise ValueError(text)
-    if (found := _DAY_WITHOUT_YEAR.search(text)) is None:
+    if found := _DAY_WITHOUT_YEAR.search(text):
+        before, after = f"{text[: found.start()]}{found[1]}/{found[2]}", text[found.end() :]
+    elif _MONTH_WITHOUT_YEAR.fullmatch(text.strip()):
+        before, after = text.strip(), ""
+    else:
         return [_parse_span(text, now)]
-    spans, before, after = [], text[: found.start()], text[found.end() :]
+    spans = []
     for each in range(year - 8, year + 9):  # there are two leap years on each side
         with suppress(ValueError):
-            spans.append(_parse_span(f"{before}{found[1]}/{found[2]}/{each}{after}", now))
+            spans.append(_parse_span(f"{before}/{each}{after}", now))
     if not spans:
         raise ValueError(text)
     return spans
@@ -216,11 +235,14 @@ def _parse_days(text: str, today: date) -> tuple[date, date] | None:
     unit, back = _NAMED_PERIODS.get(fold_diacritics(text), ("", 0))
     if unit == "month":
         return _get_months(today.year, today.month - back, 1)
+    if unit == "year":
+        return _get_months(today.year - back, 1, 12)
     if unit:
         length = timedelta(days=7 if unit == "week" else 1)
         first = today - timedelta(days=today.weekday() if unit == "week" else 0) - back * length
         return first, first + length
     text = re.sub("^(?:th[aá]ng|n[aă]m) ", "", re.sub(" n[aă]m ", "/", text))
+    text = re.sub("^qu[yý] ", "q", text)
     found = next(filter(None, (pattern.fullmatch(text) for pattern in _PARTS_OF_YEAR)), None)
     if found is None:
         return None
@@ -240,7 +262,9 @@ def _parse_relative_time(text: str, now: datetime) -> datetime | None:
         count, unit = _split_duration(text)
     except ValueError:
         return now if text in ("now", "bây giờ") else None
-    if unit not in _MONTH_NAMES.split():
+    if unit in _YEAR_NAMES.split():
+        count *= 12
+    elif unit not in _MONTH_NAMES.split():
         return now - parse_duration(text)
     local = now.astimezone(VIETNAM_TIMEZONE)
     first, after = _get_months(local.year, local.month - count, 1)
@@ -253,7 +277,7 @@ def _parse_time(text: str, plain: str, today: date) -> datetime:
             fold_diacritics(found["before"] or found["after"] or "today"), ("", 0)
         )
         if unit == "day":
-            clock = time(int(found[2]), int(found[3]), int(found[4] or 0))
+            clock = time(int(found[2]), int(found[3] or 0), int(found[4] or 0))
             return datetime.combine(today - timedelta(days=back), clock, VIETNAM_TIMEZONE)
     at = datetime.fromisoformat(normalize_datetime(text).strip())
     return at if at.tzinfo else at.replace(tzinfo=VIETNAM_TIMEZONE)

@@ -29,7 +29,7 @@ def test_a_length_of_time_is_taken_in_words_too() -> None:
     for text in ("2h", "2 H", "2 giờ", "120m", "120 phút"):
         assert DurationParamType().convert(text, None, None) == timedelta(hours=2)
     with pytest.raises(click.BadParameter):
-        DurationParamType().convert("2 năm", None, None)
+        DurationParamType().convert("2 thế kỷ", None, None)
 
 
 def test_an_hour_without_an_offset_is_vietnams() -> None:

@@ -66,7 +66,26 @@ def test_an_end_alone_is_the_nearest_such_day(until, day):
     assert parse_days("", until, NOW) == (None, date.fromisoformat(day))
 
 
-@pytest.mark.parametrize("texts", [("", "30/5"), ("31/12", "1/12"), ("1/7", "30/6")])
+@pytest.mark.parametrize(
+    ("since", "until", "start", "end"),
+    [
+        ("5/11 08:00", "17:00", "2026-11-05T08:00", "2026-11-05T17:01"),
+        ("5/11 22:00", "2h30", "2026-11-05T22:00", "2026-11-06T02:31"),
+        ("tháng 10", "tháng 11", "2026-10-01T00:00", "2026-12-01T00:00"),
+        ("quý 3/2026", "Quý 3", "2026-07-01T00:00", "2026-10-01T00:00"),
+        ("năm ngoái", "this year", "2025-01-01T00:00", "2027-01-01T00:00"),
+        ("1 năm", "17h hôm qua", "2025-11-20T10:00", "2026-11-19T18:00"),
+    ],
+)
+def test_both_ends_are_read_together(since, until, start, end):
+    now = datetime.fromisoformat("2026-11-20T10:00+07:00")
+    expected = tuple(datetime.fromisoformat(f"{each}+07:00") for each in (start, end))
+    assert parse_period(since, until, now) == expected
+
+
+@pytest.mark.parametrize(
+    "texts", [("", "30/5"), ("31/12", "1/12"), ("1/7", "30/6"), ("20/12", "15/12/2026")]
+)
 def test_an_uncertain_year_is_asked_for(texts):
     with pytest.raises(AxisError, match=r"^selection\.year:"):
         parse_period(*texts, NOW)

@@ -239,14 +239,17 @@ def correct(session: CommandSession, period: str, why: str, yes: bool) -> None:
 
 
 def _parse_period(kind: PeriodKind, text: str) -> ReportingPeriod:
-    """Parse a period's key, or words such as ``yesterday`` or ``last month``."""
+    """Parse a period's key, a day or month in it, or words such as ``last month``."""
     from axis import VIETNAM_TIMEZONE
-    from axis.services.reports.periods import get_period_containing, parse_period
+    from axis.services.reports.periods import VALID_YEARS, get_period_containing, parse_period
 
-    if not any(map(str.isdigit, text)):
-        with suppress(click.BadParameter):
-            start, _ = parse_span_option(text)
-            return get_period_containing(kind, start.astimezone(VIETNAM_TIMEZONE).date())
+    with suppress(click.BadParameter, OverflowError):
+        start, end = parse_span_option(text)
+        first = start.astimezone(VIETNAM_TIMEZONE).date()
+        period = get_period_containing(kind, first)
+        fits = (end - start).days in (1, (period.last - period.first).days + 1)
+        if (fits and first.year in VALID_YEARS) or not any(map(str.isdigit, text)):
+            return period
     return parse_period(kind, text)
 
 

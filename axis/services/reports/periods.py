@@ -21,7 +21,7 @@ _WEEK_PATTERN: Final = re.compile(r"\d{4}-W\d{2}")
 _MONTH_PATTERN: Final = re.compile(r"\d{4}-\d{2}")
 _ONE_DAY: Final = timedelta(days=1)
 #: Allowed years: nothing was sent earlier, and date arithmetic cannot overflow.
-_VALID_YEARS: Final = range(1990, 9990)
+VALID_YEARS: Final = range(1990, 9990)
 
 
 class PeriodKind(StrEnum):
@@ -123,7 +123,7 @@ def parse_period(kind: PeriodKind, text: str) -> ReportingPeriod:
             if not _MONTH_PATTERN.fullmatch(text):
                 raise ValueError
             day = date(int(text[:4]), int(text[5:]), 1)
-        if day.year not in _VALID_YEARS:
+        if day.year not in VALID_YEARS:
             raise ValueError
     except ValueError as error:
         raise AxisError(
