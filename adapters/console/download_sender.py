@@ -23,6 +23,7 @@ from adapters.web.response import (
     build_attachment_header,
 )
 from axis.errors import AxisError, FaultCategory
+from axis.formats.cancellation import CANCELLATION_CHECK
 
 #: A file that takes longer than this (s) is a long job. Only so many accounts may have one at a
 #: time, so that small files always find a place and most of the processor.
@@ -162,6 +163,7 @@ def _prepare_file(
     download: FileDownload, job: DownloadJob, render_error: ErrorRenderer
 ) -> Path | ConsoleResponse:
     """Return the path of the prepared file, or the page that explains why there is none."""
+    CANCELLATION_CHECK.set(job.raise_if_cancelled)  # the thread's next job sets its own
     try:
         return download.prepare(job)
     except Exception as error:

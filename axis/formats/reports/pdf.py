@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from axis.formats.cancellation import raise_if_cancelled
 from axis.formats.reports.document import (
     BarChart,
     Block,
@@ -38,6 +39,7 @@ def render_pdf(document: ReportDocument) -> bytes:
             body += _lay_out_block(canvas, block, document)
     strips = append_signature(body, [Strip(7), _lay_out_signatures(canvas, document)])
     for number, page in enumerate(paginate(strips, _PAGE_HEIGHT_MM)):
+        raise_if_cancelled()
         if number:
             canvas.add_page()
         y = _TOP_MM

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from axis.formats.cancellation import raise_if_cancelled
 from axis.formats.reports.document import (
     ReportDocument,
     Table,
@@ -42,6 +43,7 @@ def lay_out_table(canvas: ReportCanvas, table: Table, document: ReportDocument) 
     )
     strips = []
     for number, (line, row) in enumerate(zip(lines, texts, strict=True), start=1):
+        raise_if_cancelled()
         style = TextStyle(size, "B" if line.is_total else "", "right")
         styles = [style._replace(alignment="centre"), style._replace(alignment="left")]
         styles += [style] * len(table.headings)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from axis.formats.cancellation import raise_if_cancelled
 from axis.formats.reports.document import ReportDocument
 
 
@@ -11,6 +12,7 @@ def render_document(document: ReportDocument, form: str) -> bytes:
     Raises:
         ValueError: the format is none of these.
     """
+    raise_if_cancelled()
     if form == "html":
         from axis.formats.reports.html import render_html
 

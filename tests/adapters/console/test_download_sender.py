@@ -8,13 +8,15 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
 from starlette.types import Message
 
 from adapters.console import download_sender
 from adapters.console.download_sender import MAX_DOWNLOADS, MAX_LONG_JOBS, DownloadSender
 from adapters.gateway.refusals import as_refusal
-from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload
+from adapters.web.response import ConsoleResponse, DownloadCancelledError, DownloadJob, FileDownload
 from axis.errors import AxisError
+from axis.formats.reports.rendering import render_document
 
 CONTENT = bytes(range(256)) * 4096
 
@@ -185,3 +187,21 @@ async def test_one_account_takes_neither_all_places_nor_all_threads_even_if_it_r
     again = Client(sender, Producer().download, account="a")
     await again.finished
     assert b"".join(again.chunks) == CONTENT
+
+
+async def test_a_report_stops_when_its_client_has_gone():
+    started, stopped = threading.Event(), threading.Event()
+
+    def prepare(job):
+        started.set()
+        job.cancelled.wait(30)
+        with pytest.raises(DownloadCancelledError):
+            render_document(None, "pdf")
+        stopped.set()
+
+    download = FileDownload(prepare=prepare, media="application/pdf")
+    client = Client(DownloadSender(patience_s=30), download)
+    await wait_until(started.is_set)
+    client.gone.set()
+    await client.finished
+    await wait_until(stopped.is_set)
