@@ -56,6 +56,8 @@ def show_certificates(visit: ConsoleRequest) -> ConsoleResponse:
         offices = " ".join(office.name for office in list_offices(each))
         return each.not_after, offices, get_common_name(each.subject), get_common_name(each.issuer)
 
+    renewal_of = partial(find_renewal, times=find_last_signing_times(known))
+    ends = [renewal_of(certificate) or certificate.not_after for certificate in current]
     page = select_page(visit, sort_rows(visit, shown, list_values), MAX_CERTIFICATES_SHOWN)
     return render_page(
         visit,
@@ -63,11 +65,11 @@ def show_certificates(visit: ConsoleRequest) -> ConsoleResponse:
         page=page,
         is_past=is_past,
         soon=[
-            (days, sum(now <= c.not_after < now + timedelta(days=days) for c in current))
+            (days, sum(now <= end < now + timedelta(days=days) for end in ends))
             for days in _EXPIRY_WARNING_DAYS
         ],
         holder=get_common_name,
-        renewal_of=partial(find_renewal, times=find_last_signing_times(known)),
+        renewal_of=renewal_of,
         offices_of=list_offices,
     )
 

@@ -422,7 +422,10 @@ def _print_certificates(
             }
             for row in rows
         ]
-    print_rows(rows, as_json=as_json, columns=_COLUMNS if before is None else _EXPIRY_COLUMNS)
+    if before is None:
+        print_rows(rows, as_json=as_json, columns=_COLUMNS)
+    else:
+        print_rows(rows, as_json=as_json, columns=_EXPIRY_COLUMNS)
 
 
 def _describe_certificate(
