@@ -48,6 +48,7 @@ from axis.services.status.recipients import (
     RecipientReporter,
     create_reporter,
 )
+from axis.services.status.rows import SOME_RETURNED
 from axis.trust.attachments import describe_signature, describe_status
 
 #: Maximum number of addressees listed for a circular. The others are counted and shown on request.
@@ -237,6 +238,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         refusals=refusals,
         first=first,
         document=state,
+        some_returned=SOME_RETURNED.in_language(visit.lang),
         outcome=describe_outcome(state, visit.lang) if state else (),
         lacking=_group_lacking(reporter, reports, show_all=show_all),
         sender_card=reporter.look_up([(package.sender_office, package.sender)])[0],

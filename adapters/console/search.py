@@ -157,11 +157,16 @@ def _build_command(visit: ConsoleRequest, query: SearchQuery, words: list[str]) 
     options["until"] = options["until"] or visit.texts("to")
     options["urgency"] += ["urgent"] * len(options.pop("urgent"))
     options["document"] += [] if query.text else visit.texts("q")
-    if visit.scope:
-        options["branch"].append(visit.scope.province.code)
-    elif office := visit.person.office_id:
-        name = make_office_lookup_by_id(get_current_directory(visit), visit.now)
-        options["office"].append(name(office).code)
+    if query.only_of is not None:
+        part, chosen = "office", query.selection.offices
+        if visit.scope:
+            part, chosen = "branch", query.selection.branch
+        if chosen is None:
+            own = visit.scope.province.office_id if visit.scope else visit.person.office_id
+            name = make_office_lookup_by_id(get_current_directory(visit), visit.now)
+            options[part].append(name(own or "").code)
+        elif not chosen.ids <= query.only_of.office_ids:
+            return ""  # a second value of the option would widen the selection
     if not (query.text or any(options.values())):
         options["from"] = ["1970-01-01"]
     given = [f"--{name}={value}" for name, values in options.items() for value in values]

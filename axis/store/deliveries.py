@@ -25,6 +25,7 @@ from axis.store.bulk import (
 )
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE
+from axis.store.visibility import build_membership_filter
 
 #: Open states as stored: OFFERED is stored as routed with ``offered_at``, which is in no index.
 OPEN_STATE_VALUES = sorted({state.value for state in OPEN_STATES} - {DeliveryState.OFFERED.value})
@@ -136,12 +137,18 @@ def build_delivery_rows(deliveries: Sequence[Delivery]) -> InsertBatch:
 
 
 def list_package_deliveries(
-    connection: sa.Connection, package_ids: Collection[UUID], *, only_open: bool = False
+    connection: sa.Connection,
+    package_ids: Collection[UUID],
+    *,
+    only_open: bool = False,
+    offices: Collection[str] | None = None,
 ) -> list[Delivery]:
     """Return the deliveries for the given packages, in addressee order."""
     query = sa.select(DELIVERY).where(DELIVERY.c.package_id.in_(package_ids))
     if only_open:
         query = query.where(DELIVERY.c.state.in_(OPEN_STATE_VALUES))
+    if offices is not None:
+        query = query.where(build_membership_filter(DELIVERY.c.office_id, offices))
     query = query.order_by(DELIVERY.c.package_id, DELIVERY.c.position)
     return [row_to_delivery(row) for row in connection.execute(query)]
 

@@ -132,12 +132,12 @@ def sample_deliveries(
     This is much faster than :func:`sample_offices`, but fits only a package on its own. ``chosen``
     is the condition with which the groups were counted.
     """
-    names = ("package_id", "state", "routed_at")
+    names, optional = ("package_id", "state", "routed_at"), ("status_code", "held_reason")
     query = (
         sa.select(DELIVERY)
         .select_from(DELIVERY if chosen is sa.true() else DELIVERY.join(PACKAGE))
         .where(chosen, *(_D[name] == sa.bindparam(name) for name in names))
-        .where(_D.status_code.is_not_distinct_from(sa.bindparam("status_code")))
+        .where(*(_D[name].is_not_distinct_from(sa.bindparam(name)) for name in optional))
         .limit(each)  # without an order, so that the database stops at the first rows
     )
     for group in groups:

@@ -226,11 +226,12 @@ def limit_statement_time(connection: sa.Connection) -> None:
 
 
 class DeliveryGroup(NamedTuple):
-    """The deliveries of a package that have one state and one business status."""
+    """The deliveries of a package that have one state, business status and cause of delay."""
 
     package_id: UUID
     state: DeliveryState  #: ``offered`` is counted as ``routed``
     status_code: str | None
+    held_reason: str | None
     size: int
     routed_at: datetime  #: of the oldest
 
@@ -239,7 +240,7 @@ def group_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID], chosen: Condition | None = None
 ) -> dict[UUID, list[DeliveryGroup]]:
     """Count each package's deliveries, or those for which a condition holds."""
-    keys = (DELIVERY.c.package_id, DELIVERY.c.state, DELIVERY.c.status_code)
+    keys = (DELIVERY.c.package_id, DELIVERY.c.state, DELIVERY.c.status_code, DELIVERY.c.held_reason)
     query = sa.select(*keys, sa.func.count(), sa.func.min(DELIVERY.c.routed_at)).group_by(*keys)
     query = query.where(build_id_filter(keys[0], package_ids))
     if chosen is not None:

@@ -54,8 +54,8 @@ class RecipientSampler:
         if build_recipient_filter(self.selection, None) is not sa.true():
             chosen = build_recipient_filter(self.selection, self.scope)
             counted = group_deliveries(connection, {group.package_id for group in groups}, chosen)
-            kinds = {group[:3] for group in groups}
-            selected = [group for own in counted.values() for group in own if group[:3] in kinds]
+            kinds = {group[:4] for group in groups}
+            selected = [group for own in counted.values() for group in own if group[:4] in kinds]
             found = {each.id: (each, count) for each, count in sample(selected, chosen=chosen)}
         done = {delivery.package_id for delivery, _ in found.values()}
         for each, count in sample(groups, chosen=build_recipient_filter(Selection(), self.scope)):

@@ -39,6 +39,10 @@ from axis.store.search import SearchQuery
 _RECEIVED: Final = BilingualText(
     en="{count} of {total} recipients have it.", vi="{count}/{total} nơi nhận đã có văn bản."
 )
+_EARLIER: Final = BilingualText(
+    en="Recipients that have only an earlier version: {earlier}.",
+    vi="Số nơi nhận mới chỉ có bản trước: {earlier}.",
+)
 _HAS_IT: Final = BilingualText(en="The recipient has it.", vi="Nơi nhận đã có văn bản.")
 _LACKS_IT: Final = BilingualText(
     en="The recipient does not have it.", vi="Nơi nhận chưa có văn bản."
@@ -130,6 +134,8 @@ class DocumentStatus:
         facts = {"count": count, "total": len(wanted) + len(self.absent), "late": late, "due": due}
         is_several = len(wanted) + len(self.absent) > 1
         texts = [_RECEIVED if is_several else _HAS_IT if count else _LACKS_IT] if wanted else []
+        facts["earlier"] = sum(report.has_earlier_version for report in wanted)
+        texts += [_EARLIER] if facts["earlier"] else []
         if late or due:
             texts.append((_OVERDUE_SINCE if due else _OVERDUE) if late else _DUE)
         sentences += [MessageTemplate(t.in_language(lang)).format(**facts) for t in texts]

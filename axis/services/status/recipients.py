@@ -53,6 +53,9 @@ _BY_REDIRECTION: Final = BilingualText(en="by redirection", vi="do chuyển hư�
 _RECALL_UNREACHED: Final = BilingualText(
     en="the recall has not reached the recipient ({})", vi="yêu cầu thu hồi chưa đến nơi nhận ({})"
 )
+_UPDATE_UNREACHED: Final = BilingualText(
+    en="the update has not reached the recipient ({})", vi="bản cập nhật chưa đến nơi nhận ({})"
+)
 _RECALL_AGAIN: Final = BilingualText(
     en="the sender should call the recipient, and submit the same recall package again",
     vi="nơi gửi cần liên hệ với nơi nhận và gửi lại chính gói tin thu hồi đó",
@@ -99,6 +102,11 @@ class RecipientReport:
         if self.is_outdated:
             return None
         return self.delivery if self.is_lacking else self.awaited_recall
+
+    @property
+    def has_earlier_version(self) -> bool:
+        """Whether the office has the document, but lacks the update in force."""
+        return self.is_lacking and self.reception is ReceptionState.RECEIVED
 
     @property
     def has_problem(self) -> bool:
@@ -210,11 +218,13 @@ class RecipientReporter:
             reason = explain_cause(RETURNED_CAUSE, self.lang)
         elif delivery.held_reason is None and reason.owner is ResponsibleParty.RECEIVER:
             detail = self.describe_connection(delivery.system_id or "")
-        if not report.is_lacking:
-            text = _RECALL_UNREACHED.in_language(self.lang).format(reason.summary or reason.text)
+        if report.has_earlier_version or not report.is_lacking:
+            unreached = _UPDATE_UNREACHED if report.is_lacking else _RECALL_UNREACHED
+            text = unreached.in_language(self.lang).format(reason.summary or reason.text)
             reason = replace(reason, text=text, summary="")
-            if reason.owner is ResponsibleParty.SENDER:  # sending the document would undo it
-                reason = replace(reason, next=_RECALL_AGAIN.in_language(self.lang))
+        if not report.is_lacking and reason.owner is ResponsibleParty.SENDER:
+            # Sending the document again would undo the recall.
+            reason = replace(reason, next=_RECALL_AGAIN.in_language(self.lang))
         details = [] if detail in reason.text else [detail]
         details += describe_downloads(delivery, self.lang)
         return replace(report, why=reason, detail="; ".join(details))

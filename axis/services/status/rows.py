@@ -74,7 +74,7 @@ _CHANGE_LABELS: Final = {
 }
 _SHEET_NAME: Final = BilingualText(en="Documents", vi="Văn bản")
 _YES: Final = BilingualText(en="yes", vi="có")
-_SOME_RETURNED: Final = BilingualText(en="returned by a recipient", vi="có nơi nhận trả lại")
+SOME_RETURNED: Final = BilingualText(en="returned by a recipient", vi="có nơi nhận trả lại")
 #: The fields of the rows, in their order.
 _SHARED_FIELDS: Final = (
     "sender_name",
@@ -155,11 +155,16 @@ def report_recipients(
     own = [result for result in results if _get_document(result) is None]
     large = [r for r in own if sampler and r.states.total() > MAX_WHOLE_DELIVERIES]
     small = {r.package.id for r in own if r.groups} - {result.package.id for result in large}
+    received = {r.package.id for r in own if scope and not scope.has_sent(r.package)}
     deliveries: dict[UUID, list[Delivery]] = defaultdict(list)
     counts: dict[UUID, dict[str, int]] = defaultdict(dict)
     with read_transaction(reporter.engine) as connection:
-        for delivery in list_package_deliveries(connection, small) if small else ():
-            deliveries[delivery.package_id].append(delivery)
+        for ids, offices in (
+            (small - received, None),
+            (small & received, scope.office_ids if scope else None),
+        ):
+            for each in list_package_deliveries(connection, ids, offices=offices) if ids else ():
+                deliveries[each.package_id].append(each)
         groups = [group for result in large for group in result.groups if _is_open(group)]
         sample = sampler.sample_deliveries(connection, groups) if sampler and groups else ()
         for delivery, count in sample:
@@ -245,7 +250,7 @@ def build_document_row(
     label = PROGRESS_LABELS[progress]
     is_returned = any(report.reception == "returned" for report in wanted)
     if is_returned and not any(report.is_pending for report in wanted):
-        label = _SOME_RETURNED
+        label = SOME_RETURNED
     priority = package.priority if package.priority in range(len(PRIORITY_LABELS)) else None
     change = _CHANGE_LABELS.get(package.business_type or 0)
     row: ResultRow = {
@@ -283,7 +288,12 @@ def build_document_row(
     rest = sum(report.count for report in lacking) - len(names)
     row["missing"] = ", ".join(names) + (f" (+{rest})" if rest else "")
     explained = [(report, report.why) for report in lacking if report.why]
-    texts = (why.summary or _join_detail(why.text, report) for report, why in explained)
+    # The details of a sample may not be those of the other recipients.
+    is_sample = any(report.count > 1 for report in lacking)
+    texts = (
+        why.summary or (why.text if is_sample else _join_detail(why.text, report))
+        for report, why in explained
+    )
     return row | {
         "reason": "; ".join(list(dict.fromkeys(texts))[:_MAX_NAMED_RECIPIENTS]),
         "cause": row["cause"] or " ".join(dict.fromkeys(why.cause for _, why in explained)),

@@ -12,16 +12,17 @@ import pytest
 import sqlalchemy as sa
 
 from adapters.web.response import DownloadJob
+from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.states import OperatorAction
 from axis.envelope.values import BusinessType
 from axis.services.search.indexing import SearchIndexer
 from axis.store.engine import transaction
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
-from tests.support.admin_console import open_admin_console
+from tests.support.admin_console import AdminConsole, open_admin_console
 from tests.support.batch_axis import World, change_of
 from tests.support.commands import call
-from tests.support.documents import H41, document
+from tests.support.documents import H14, H41, document
 from tests.support.installation import build
 
 CODES = [f"H41.{number}" for number in range(100, 340)]
@@ -52,7 +53,8 @@ def count_work(engine):
 @pytest.mark.parametrize("change", [None, BusinessType.RECALL, BusinessType.UPDATE])
 def test_the_work_of_a_page_does_not_grow_with_the_recipients(tmp_path, postgresql_engine, change):
     world, client = open_province(tmp_path, postgresql_engine)
-    works = []
+    works, console = [], AdminConsole(world.axis, None, client.app)
+    clerk = console.sign_in("mai", "viewer", office=CODES[70])
     for number, to in ((1, CODES[:80]), (2, CODES)):
         key = world.send(paper := document(number, to=tuple(to)))
         for delivery in list(world.deliveries(key).values())[:15]:
@@ -60,16 +62,16 @@ def test_the_work_of_a_page_does_not_grow_with_the_recipients(tmp_path, postgres
         if change is not None:
             world.send(change_of(paper, change, to=to, number=10 + number))
         SearchIndexer(world.engine).run_round(world.now)
-        for path in (
-            f"/search?document={key}",
-            f"/document/{key}",
-            f"/stuck?package={key}&limit=9",
-        ):
-            client.get(path)  # the first view fills the caches
+        paths = f"/search?document={key}", f"/document/{key}", f"/stuck?package={key}&limit=9"
+        for user, path in [
+            *((client, each) for each in paths),
+            *((clerk, each) for each in paths[:2]),
+        ]:
+            user.get(path)  # the first view fills the caches
             with count_work(world.engine) as work:
-                assert client.get(path).status == 200
+                assert user.get(path).status == 200
             works.append(work)
-    for small, large in zip(works[:3], works[3:], strict=True):
+    for small, large in zip(works[:5], works[5:], strict=True):
         # A page also checks the version of the directory now and then, and a group may be fuller.
         assert max((large - small).values(), default=0) <= 10, (small, large)
 
@@ -157,6 +159,16 @@ def test_a_sample_gives_the_figures_of_all_recipients(tmp_path, engine, monkeypa
     assert sampled[0]
 
 
+def test_the_search_page_names_each_cause_of_a_circular(tmp_path, sqlite_engine):
+    world, client = open_province(tmp_path, sqlite_engine)
+    key = world.send(document(1, to=tuple(CODES)))
+    with transaction(world.engine) as connection:
+        last = sa.update(DELIVERY).where(DELIVERY.c.address == CODES[59])
+        connection.execute(last.values(held_reason="divided"))
+    (reasons,) = client.get("/search", document=str(key)).find("//tbody//small/bdi[2]/text()")
+    assert DELIVERY_CAUSES["divided"].en in reasons
+
+
 def test_a_recipient_outside_the_sample_is_found_by_the_filter(tmp_path, sqlite_engine):
     world, client = open_province(tmp_path, sqlite_engine)
     key = world.send(document(1, to=tuple(CODES)))
@@ -183,3 +195,25 @@ def test_a_download_with_too_many_rows_is_refused_before_it_reads_them(
     assert call(world.axis, *words[1:]).exit_code == 0
     (file,) = tmp_path.glob("documents-*.csv")
     assert len(file.read_text("utf-8").splitlines()) == 1 + len(CODES)
+
+
+@pytest.mark.parametrize(
+    ("query", "options"),
+    [
+        ({}, ["--branch=" + H41]),
+        ({"province": "H41.100"}, ["--province=H41.100"]),
+        ({"province": H14}, None),
+    ],
+)
+def test_the_equivalent_command_selects_no_more_than_the_account_may_read(
+    tmp_path, sqlite_engine, monkeypatch, query, options
+):
+    world, client = open_province(tmp_path, sqlite_engine)
+    world.send(document(1, to=(H14, *CODES[:2])))
+    monkeypatch.setattr(DownloadJob, "max_rows", -1)
+    province = AdminConsole(world.axis, None, client.app).sign_in("an", "operator", province=H41)
+    page = province.get("/search/download", **query)
+    assert page.codes == ["export.too-large"]
+    commands = [shlex.split(text)[2:-2] for text in page.find("//code[@class='command']/text()")]
+    assert commands == ([options] if options else [])
+    assert not province.get("/search").find("//a[@download]")  # a browser would hide the refusal

@@ -3,14 +3,19 @@
 import base64
 import io
 import zipfile
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from axis import VIETNAM_TIMEZONE
+from axis.commands.report.periods import _parse_period
+from axis.envelope.values import BusinessType
+from axis.services.reports.periods import PeriodKind
 from axis.services.search.indexing import SearchIndexer
+from axis.services.search.selection import SelectionResolver
 from axis.workers.notary.process import sequence_pending_entries
 from tests.support.admin_console import build_admin_console
+from tests.support.batch_axis import change_of
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41, document
 
@@ -34,6 +39,67 @@ def test_offices_can_be_listed_in_one_value_but_not_for_an_action(troubles):
     assert both == find(troubles, "--sender", f"{H41}, {H14}") != set()
     done = call(troubles.world.axis, "park", "--sender", f"{H41}, {H14}", "--why", "test")
     assert done.exception.code == "office.unknown"
+
+
+@pytest.mark.parametrize(
+    ("text", "codes"),
+    [
+        ("xã Ba Xa, Nghệ An", ["H41.1"]),
+        ("Sở Văn hóa, Thể thao; xã Long Hẹ", ["H41.3", "H41.2"]),
+        ("Sở Văn hóa, Thể thao\r\nH41.1,H41.2\r\n", ["H41.3", "H41.1", "H41.2"]),
+        ("UBND xã Long Hẹ, UBND tỉnh Nghệ An", ["H41.2", H41]),
+    ],
+)
+def test_a_comma_in_a_name_or_before_a_place_separates_nothing(
+    tmp_path, sqlite_engine, text, codes
+):
+    axis = build_admin_console(tmp_path, sqlite_engine).axis
+    names = ["UBND xã Ba Xa", "UBND xã Long Hẹ", "Sở Văn hóa, Thể thao", "Trường Thể thao"]
+    rows = [f'H41.{number},"{name}",commune,{H41}' for number, name in enumerate(names, 1)]
+    rows = ["code,name,level,parent_code", *rows, f"H14.1,UBND xã Ba Xa,commune,{H14}"]
+    (path := tmp_path / "offices.csv").write_text("\n".join(rows), "utf-8")
+    assert call(axis, "office", "import", str(path)).exit_code == 0
+    resolver = SelectionResolver(
+        engine=axis.engine, settings=axis.settings, now=datetime.now(UTC), lang="en"
+    )
+    assert [office.code for office in resolver.find_offices([text])] == codes
+
+
+def test_numbers_may_be_listed_as_in_a_letter_but_a_trace_takes_one(troubles):
+    keys = [troubles.packages[name] for name in ("held", "parked")]
+    text = ", ".join(f"Số {troubles.world.package(key).sign}" for key in keys)
+    assert find(troubles, text) == set(map(str, keys))
+    assert call(troubles.world.axis, "trace", text).exit_code == 2
+
+
+@pytest.mark.parametrize(
+    ("kind", "texts"),
+    [
+        ("daily", ("2026-12-31", "31/12/2026")),
+        ("monthly", ("2026-12", "tháng 12/2026", "5/12/2026")),
+    ],
+)
+def test_a_report_takes_its_period_in_the_usual_forms(kind, texts):
+    assert {_parse_period(PeriodKind(kind), text).key for text in texts} == {texts[0]}
+
+
+def test_a_returned_document_is_not_called_delivered(own_troubles):
+    world, client = own_troubles.world, own_troubles.users["national"]
+    key = world.send(paper := document(4243, to=(H41,)))
+    world.take(world.deliveries(key)[H41])
+    world.report("02", paper, by=H41, to=G22)
+    for page in (client.get("/search", document=str(key)), client.get(f"/document/{key}")):
+        assert page.find("//*[contains(@class, 'state-ended')]")
+        assert not page.find("//*[contains(@class, 'state-delivered')]")
+
+
+def test_a_status_counts_the_recipients_that_lack_only_an_update(own_troubles):
+    world = own_troubles.world
+    key = world.send(paper := document(4244, to=(H41, H14)))
+    world.take(world.deliveries(key)[H41])
+    world.relay(world.sign(change_of(paper, BusinessType.UPDATE, to=(H41, H14)), b"%PDF-1.4 new"))
+    text = call(world.axis, "status", str(key)).stdout
+    assert "an earlier version: 1" in " ".join(text.split())
 
 
 def test_a_citation_and_a_period_find_the_document_as_it_is_shown(troubles):
