@@ -7,6 +7,7 @@ values. The methods raise ``DatabaseUnavailableError`` if the database cannot be
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property, partial
@@ -44,7 +45,7 @@ from axis.directory.values import Office, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.lists import split_names
 from axis.formats.periods import format_minute, parse_period
-from axis.formats.spelling import fold_diacritics
+from axis.formats.spelling import fold_diacritics, to_comparison_key
 from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
 from axis.settings import Settings
 from axis.store.access_log import select_account_names
@@ -143,6 +144,7 @@ class SelectionResolver:
         # Of several values, only those that name nothing are split.
         parts = texts if texts[1:] else names
         if len(parts) <= MAX_VALUES:
+            parts = parts if texts[1:] else _rejoin_names(texts[0], parts, find)
             parts = [name for part in parts for name in self._find_listed([part], find)[0]]
         return self._find_listed(parts, find)
 
@@ -298,7 +300,10 @@ class SelectionResolver:
             if not fold_diacritics(office.name).startswith(fold_diacritics(place))
         }
         below = frozenset(expand_with_subordinates(self.load_directory(), parents))
-        return match(name, within=below if self._within is None else below & self._within)
+        found = match(name, within=below if self._within is None else below & self._within)
+        # Among so many communes, some words of one name are nearly always those of another.
+        get_key = fold_diacritics if name.isascii() else to_comparison_key
+        return [office for office in found if f" {get_key(name)}," in f" {get_key(office.name)},"]
 
     def find_systems(self, text: str) -> dict[str, str]:
         """Return the names of the systems that an id or some words stand for, by id.
@@ -443,3 +448,16 @@ def require_known_value(label: BilingualText, text: str, known: Collection[str])
         text=text,
         candidates=", ".join(similar) or "–",
     )
+
+
+def _rejoin_names(text: str, parts: list[str], find: Callable[[list[str]], object]) -> list[str]:
+    """Join the neighbours in a comma-separated list that are one name together."""
+    names = parts[:1]
+    for part in parts[1:]:
+        if (joined := f"{names[-1]}, {part}") in text and not any(map(str.isdigit, joined)):
+            with suppress(AxisError):
+                find([joined])
+                names[-1] = joined
+                continue
+        names.append(part)
+    return names

@@ -3,6 +3,7 @@
 import base64
 import io
 import zipfile
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from axis import VIETNAM_TIMEZONE
 from axis.commands.report.periods import _parse_period
 from axis.envelope.values import BusinessType
+from axis.errors import AxisError
 from axis.services.reports.periods import PeriodKind
 from axis.services.search.indexing import SearchIndexer
 from axis.services.search.selection import SelectionResolver
@@ -47,6 +49,9 @@ def test_offices_can_be_listed_in_one_value_but_not_for_an_action(troubles):
         ("xã Ba Xa, Nghệ An", ["H41.1"]),
         ("Sở Văn hóa, Thể thao; xã Long Hẹ", ["H41.3", "H41.2"]),
         ("Sở Văn hóa, Thể thao\r\nH41.1,H41.2\r\n", ["H41.3", "H41.1", "H41.2"]),
+        ("xa ba xa, nghe an", ["H41.1"]),
+        ("xã Kim Đồng, Nghệ An", ["H41.6"]),
+        ("Sở Văn hóa, Thể thao, H41.1, xã Kim Đông, Nghệ An", ["H41.3", "H41.1", "H41.7"]),
         ("UBND xã Long Hẹ, UBND tỉnh Nghệ An", ["H41.2", H41]),
     ],
 )
@@ -55,6 +60,7 @@ def test_a_comma_in_a_name_or_before_a_place_separates_nothing(
 ):
     axis = build_admin_console(tmp_path, sqlite_engine).axis
     names = ["UBND xã Ba Xa", "UBND xã Long Hẹ", "Sở Văn hóa, Thể thao", "Trường Thể thao"]
+    names += ["UBND xã Ba Bể", "UBND xã Kim Đồng", "UBND xã Kim Đông"]
     rows = [f'H41.{number},"{name}",commune,{H41}' for number, name in enumerate(names, 1)]
     rows = ["code,name,level,parent_code", *rows, f"H14.1,UBND xã Ba Xa,commune,{H14}"]
     (path := tmp_path / "offices.csv").write_text("\n".join(rows), "utf-8")
@@ -63,6 +69,8 @@ def test_a_comma_in_a_name_or_before_a_place_separates_nothing(
         engine=axis.engine, settings=axis.settings, now=datetime.now(UTC), lang="en"
     )
     assert [office.code for office in resolver.find_offices([text])] == codes
+    with pytest.raises(AxisError, match=r"^office\.unknown"):  # "dân" is in every name
+        replace(resolver, is_for_action=True).find_offices(["xã Dân Bể, Nghệ An"])
 
 
 def test_numbers_may_be_listed_as_in_a_letter_but_a_trace_takes_one(troubles):
