@@ -1,4 +1,4 @@
-"""Let the caller of a slow renderer stop it, without a parameter in every layer between them."""
+"""Let the caller of a slow report stop it, without a parameter in every layer between them."""
 
 from __future__ import annotations
 

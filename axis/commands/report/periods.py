@@ -248,7 +248,8 @@ def _parse_period(kind: PeriodKind, text: str) -> ReportingPeriod:
         first = start.astimezone(VIETNAM_TIMEZONE).date()
         period = get_period_containing(kind, first)
         fits = (end - start).days in (1, (period.last - period.first).days + 1)
-        if (fits and first.year in VALID_YEARS) or not any(map(str.isdigit, text)):
+        is_named = not any(map(str.isdigit, text)) and (end - start).days <= 31
+        if is_named or (fits and first.year in VALID_YEARS):
             return period
     return parse_period(kind, text)
 

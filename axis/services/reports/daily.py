@@ -15,6 +15,7 @@ import msgspec
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.formats.cancellation import raise_if_cancelled
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import PeriodKind, get_period_containing
 from axis.store.assignments import OfficeAssignment
@@ -122,6 +123,7 @@ def count_daily_deliveries(
     period = get_period_containing(PeriodKind.DAILY, day)
     days: DailyTallies = {}
     for line in lines:
+        raise_if_cancelled()
         if line.state is DeliveryState.REDIRECTED:  # its replacement is counted
             continue
         tally = _get_or_create_tally(days, line.office_id, line.type)

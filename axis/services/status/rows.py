@@ -290,12 +290,15 @@ def build_document_row(
     explained = [(report, report.why) for report in lacking if report.why]
     # The details of a sample may not be those of the other recipients.
     is_sample = any(report.count > 1 for report in lacking)
-    texts = (
-        why.summary or (why.text if is_sample else _join_detail(why.text, report))
+    causes = {
+        why.summary or (why.text if is_sample else _join_detail(why.text, report)): why.cause
         for report, why in explained
-    )
+    }
+    # Each cause is named once before any is repeated with another detail.
+    firsts = {cause: text for text, cause in reversed(causes.items())}
+    texts = sorted(causes, key=lambda text: firsts[causes[text]] != text)
     return row | {
-        "reason": "; ".join(list(dict.fromkeys(texts))[:_MAX_NAMED_RECIPIENTS]),
+        "reason": "; ".join(texts[:_MAX_NAMED_RECIPIENTS]),
         "cause": row["cause"] or " ".join(dict.fromkeys(why.cause for _, why in explained)),
         "next": "; ".join(dict.fromkeys(why.next for _, why in explained)),
     }
