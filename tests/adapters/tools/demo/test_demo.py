@@ -76,7 +76,8 @@ def test_the_demo_succeeds_and_its_directive_passes_through_aio_pika_and_signxml
     assert _list_evidence_numbers(tmp_path / "demo") == ["7816/VPCP-TTĐT"]
     for code in ("envelope.truncated", "recipient.unknown", "signature.digest-mismatch"):
         assert code in told
-    assert re.search(r"│ +UBND tỉnh Nghệ An .*\(15\)", told)  # the only office that has agreed
+    unanswered = told.partition("$ axis stuck --requests")[2].partition("✓")[0]
+    assert re.findall(r"│ 000\.(\d\d\.\d\d)\.H41", unanswered) == ["01.01", "02.01", "03.01"]
     monkeypatch.chdir(get_audit_folder(tmp_path / "demo"))
     verify = re.search(r"\$ axis (audit verify .*)", told)[1]
     assert not (tmp_path / "other.db").exists()
