@@ -224,7 +224,14 @@ def derive_recall_state(spool: AgentSpool, entry: RegisterEntry) -> str:
     answers = [(each, find_answer(spool, each)) for each in recalls]
     if any(answer and answer.code is StatusCode.CHANGE_AGREED for _, answer in answers):
         return "recalled"
-    return "" if all(answer or each.next_arrival for each, answer in answers) else "recall-pending"
+    is_settled = all(answer or each.next_arrival for each, answer in answers)
+    return "" if is_settled or _is_returned(spool, entry) else "recall-pending"
+
+
+def _is_returned(spool: AgentSpool, entry: RegisterEntry) -> bool:
+    """Return whether the office has refused a document, and so owes no answer about it."""
+    codes = list_sent_codes(spool, entry)
+    return StatusCode.REFUSED in codes and REGISTERED_STATUSES.isdisjoint(codes)
 
 
 def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:
@@ -232,7 +239,7 @@ def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:
     if entry.is_paper:
         return entry.paper_state
     codes = [code for code in list_sent_codes(spool, entry) if code in _SHOWN_CODES]
-    if StatusCode.REFUSED in codes and REGISTERED_STATUSES.isdisjoint(codes):
+    if _is_returned(spool, entry):
         return StatusCode.REFUSED.value
     if derive_recall_state(spool, entry) == "recalled":
         return "recalled"
@@ -251,7 +258,9 @@ def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:
         return "unregistered"
     if answer := find_answer(spool, entry):
         return answer.code.value
-    return "unanswered" if entry.summary.is_change else "read"
+    targets = DocumentRegister(spool).list_targets(entry.id) if entry.is_withdrawal else []
+    is_moot = bool(targets) and all(_is_returned(spool, each) for each in targets)
+    return "unanswered" if entry.summary.is_change and not is_moot else "read"
 
 
 def list_updates_in_force(spool: AgentSpool, entry: RegisterEntry) -> list[RegisterEntry]:

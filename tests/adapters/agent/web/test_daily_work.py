@@ -63,6 +63,10 @@ def test_an_opened_recall_is_counted_and_listed_until_it_is_answered(agent, cler
     assert read_work() == (["1"], [request])
     clerk.post(f"{request}/status", code="15").raise_for_status()
     assert read_work() == ([], [])
+    clerk.page(recall(agent, path := receive(agent)))
+    clerk.post(f"{path}/status", code="02", comment="Gửi nhầm").raise_for_status()
+    assert read_work()[1] == []  # no answer is owed about a returned document
+    assert not clerk.page(path).xpath("//@data-recall")
 
 
 def test_an_outgoing_document_is_marked_while_its_recall_waits(agent, clerk):
