@@ -53,7 +53,10 @@ def match_answer(
     if len(candidates) > 1:
         raise build_ambiguity_error("status.ambiguous", name, candidates)
     known = [request for m in candidates or matches for request in requests[m.document.id]]
-    known.sort(key=lambda request: (request.asked_at, request.package_id, request.delivery_id))
+    # Of one change's requests, that about a returned package comes last, so that the answer counts.
+    known.sort(
+        key=lambda r: (r.asked_at, r.package_id, _is_about_returned(documents, r), r.delivery_id)
+    )
     implied = _list_implied_requests(documents, candidates or matches, offices)
     # A successor answers for its own copy, rather than for that of a closed office.
     reporter = status.sender.organ_id

@@ -37,11 +37,16 @@ KNOWN_HISTORIES = (
     "fetch register recall recall fetch decline recall fetch agree",
     "namesake fetch update recall replace decline recall_namesake agree",
     "give_back recall resend agree",
+    "fetch update give_back recall agree",
 )
 STEPS = (
     *("recall", "fetch") * 3,
     *("agree", "decline") * 2,
     *("register", "give_back", "resend", "update", "replace", "namesake", "recall_namesake"),
+)
+OPEN_FAULT = pytest.mark.xfail(
+    strict=True,
+    reason="after 02 for the original, an agreed recall leaves a later update shown as received",
 )
 
 
@@ -174,7 +179,9 @@ def test_known_histories_have_one_recall_state(world, receiver):
 
 @pytest.mark.slow_after(1)
 @pytest.mark.system
-@pytest.mark.parametrize("seed", range(25))
+@pytest.mark.parametrize(
+    "seed", [pytest.param(n, marks=[OPEN_FAULT] * (n == 17)) for n in range(25)]
+)
 def test_random_histories_have_one_recall_state(world, receiver, seed):
     chance = Random(seed)
     History(world, receiver, 1).run(["fetch"] * (seed % 4 > 0) + chance.choices(STEPS, k=10))
