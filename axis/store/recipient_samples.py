@@ -80,13 +80,19 @@ def sample_offices(
     text: sa.ColumnElement[str] = sa.literal("")
     for fact in facts:
         text += sa.func.coalesce(sa.cast(fact, sa.Text), "") + "/"
-    # Another order of the same facts only divides a group.
-    offices = (
-        sa.select(_D.office_id, sa.func.min(_D.position).label("position"))
-        .add_columns(sa.func.aggregate_strings(text, " ").label("facts"))
+    # Unless the rows are sorted, each order of the same facts forms a group of its own.
+    deliveries = (
+        sa.select(_D.office_id, _D.position, text.label("facts"))
         .select_from(DELIVERY.join(PACKAGE).outerjoin(CHANGE_REQUEST, is_asked))
         .where(is_own, visible)
-        .group_by(_D.office_id)
+        .order_by(_D.office_id, _D.package_id, _R.package_id)
+        .subquery()
+        .c
+    )
+    offices = (
+        sa.select(deliveries.office_id, sa.func.min(deliveries.position).label("position"))
+        .add_columns(sa.func.aggregate_strings(deliveries.facts, " ").label("facts"))
+        .group_by(deliveries.office_id)
         .subquery()
         .c
     )

@@ -42,7 +42,9 @@ def open_province(home: Path, engine: sa.Engine):
 def count_work(engine):
     work = Counter()
 
-    def count(_connection, cursor, *_):
+    def count(_connection, cursor, statement, *_):
+        if "FROM directory_version" in statement:  # a timer decides when a page checks it
+            return
         work.update(statements=1, rows=max(0, cursor.rowcount) if cursor.description else 0)
 
     sa.event.listen(engine, "after_cursor_execute", count)
@@ -71,9 +73,7 @@ def test_the_work_of_a_page_does_not_grow_with_the_recipients(tmp_path, postgres
             with count_work(world.engine) as work:
                 assert user.get(path).status == 200
             works.append(work)
-    for small, large in zip(works[:5], works[5:], strict=True):
-        # A page also checks the version of the directory now and then, and a group may be fuller.
-        assert max((large - small).values(), default=0) <= 10, (small, large)
+    assert works[:5] == works[5:]
 
 
 def make_history(world, chance, number):
