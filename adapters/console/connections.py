@@ -67,7 +67,7 @@ class ConnectionSummary:
     tiles: Sequence[ReachabilityTile]
     silent: Sequence[UnresponsiveSystem]  #: the most pressing first
     #: if at most one province uses the axis, lists the first offices that do, in place of the map
-    list_few: Callable[[], Sequence[OfficeReachability]] | None
+    list_few: Callable[[], Sequence[OfficeReachability]] | None = None
 
     @property
     def local(self) -> int:

@@ -224,6 +224,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         (s for s in sections if state and s.chapter.package.id == state.packages[0].id), sections[0]
     )
     installation, package = visit.installation, first.chapter.package
+    counts = {each.addresses[0]: each.count for each in state.recipients} if state else {}
     return render_page(
         visit,
         "document.html",
@@ -247,9 +248,9 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             UnconfirmedGroup(
                 why=text,
                 names=[name(code) for code in codes[:MAX_NAMED_ADDRESSEES]],
-                others=count - len(codes[:MAX_NAMED_ADDRESSEES]),
+                others=sum(counts[code] for code in codes) - len(codes[:MAX_NAMED_ADDRESSEES]),
             )
-            for text, codes, count in (group_recipients(state, visit.lang) if state else ())
+            for text, codes in (group_recipients(state, visit.lang) if state else ())
             if ";" in text or not lacking.issuperset(codes)  # else it only repeats the groups
         ],
         is_partial=scope is not None and not scope.has_sent(package),

@@ -18,7 +18,7 @@ from axis.commands.support.dates import add_period_options
 from axis.commands.support.documents import (
     print_unread_count,
     replace_file_by_digest,
-    split_arguments,
+    split_document_names,
 )
 from axis.commands.support.file_formats import (
     ROW_FILE_FORMATS,
@@ -154,7 +154,7 @@ def search(
         raise click.UsageError(message.format(form=options["form"]))
     given = options["form"] or ("json" if options["as_json"] else None)
     form = output and choose_file_format(output, ROW_FILE_FORMATS, given=given, default="csv")
-    names = split_arguments(words)  # several whole numbers are alternatives
+    names = split_document_names(words)  # several whole numbers are alternatives
     documents, text = (names, "") if names[1:] else ([], names[0])
     selection = session.resolver.resolve(
         documents=list(map(replace_file_by_digest, [*options["document"], *documents])),

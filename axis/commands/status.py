@@ -12,7 +12,7 @@ import click
 
 from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.dates import add_period_options
-from axis.commands.support.documents import find_document, split_arguments
+from axis.commands.support.documents import find_document, split_document_names
 from axis.commands.support.filters import echo_offices, filter_option
 from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_message
@@ -93,7 +93,7 @@ def status(
         )
         raise click.UsageError(message)
     if words:
-        look = partial(_look_at_documents, session, split_arguments(words), options)
+        look = partial(_look_at_documents, session, split_document_names(words), options)
     else:
         look = partial(_look_at_offices if options["office"] else _look_at_axis, session, options)
     if timeout is None:

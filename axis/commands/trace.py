@@ -186,7 +186,7 @@ def _print_state(
     print_paragraph(f"{first.sign or first.id}  {' '.join(describe_outcome(state, lang))}", out=out)
     for line in verdict:
         print_paragraph(line, out=out)
-    for text, codes, _ in group_recipients(state, lang):
+    for text, codes in group_recipients(state, lang):
         is_named = every or len(codes) <= MAX_DETAILED_RECEIVERS
         for label in map(name_of, codes) if is_named else [str(len(codes))]:
             print_paragraph(f"  {label}: {text}", out=out)

@@ -19,7 +19,6 @@ import sqlalchemy as sa
 from axis.delivery.selection import SelectedState, Selection
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import REFUSED_STATUS
-from axis.delivery.values import Delivery
 from axis.delivery.visibility import DocumentScope
 from axis.directory.selection import OfficeSet
 from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words
@@ -270,20 +269,35 @@ def count_delivery_states(
     return {key: count_states(own) for key, own in groups.items()}
 
 
-def find_returns(connection: sa.Connection, deliveries: Collection[Delivery]) -> dict[UUID, str]:
-    """Return the reasons of the statuses 02 about some deliveries, by delivery."""
-    query = sa.select(_P.about_delivery_id, _P.subject).where(
-        build_id_filter(_P.about_package_id, {delivery.package_id for delivery in deliveries}),
-        build_id_filter(_P.about_delivery_id, {delivery.id for delivery in deliveries}),
+def find_returns(
+    connection: sa.Connection,
+    package_ids: Collection[UUID],
+    *,
+    delivery_ids: Collection[UUID] | None = None,
+) -> dict[tuple[UUID, UUID], str]:
+    """Return the reasons of the statuses 02 about some packages, by package and delivery."""
+    query = sa.select(_P.about_package_id, _P.about_delivery_id, _P.subject).where(
+        build_id_filter(_P.about_package_id, package_ids),
         _P.status_code == sa.literal_column(f"'{REFUSED_STATUS}'"),
     )
-    return {key: text or "" for key, text in connection.execute(query)} if deliveries else {}
+    if delivery_ids is not None:
+        query = query.where(build_id_filter(_P.about_delivery_id, delivery_ids))
+    rows = connection.execute(query) if package_ids else ()
+    return {(row[0], row[1]): row[2] or "" for row in rows}
 
 
 def select_chosen_deliveries(
+    connection: sa.Connection, package_ids: Collection[UUID], wanted: SearchQuery
+) -> set[UUID]:
+    """Return the ids of the deliveries because of which a search has found some packages."""
+    query = sa.select(DELIVERY.c.id).where(build_id_filter(DELIVERY.c.package_id, package_ids))
+    return filter_chosen_deliveries(connection, connection.scalars(query).all(), wanted)
+
+
+def filter_chosen_deliveries(
     connection: sa.Connection, ids: Collection[UUID], wanted: SearchQuery
 ) -> set[UUID]:
-    """Return those of some deliveries because of which a search has found their packages."""
+    """Return the ids of those deliveries in ``ids`` that match a search."""
     chosen = build_recipient_filter(wanted.criteria, wanted.only_of)
     if not ids or chosen is sa.true():
         return set(ids)

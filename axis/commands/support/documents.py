@@ -14,7 +14,7 @@ from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.language import translate
 from axis.commands.support.output import is_table_output, print_line, print_message, print_paragraph
 from axis.errors import AxisError
-from axis.formats.lists import split_document_names
+from axis.formats import lists
 from axis.formats.periods import describe_time
 
 if TYPE_CHECKING:
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from axis.services.search.lookup import DocumentMatches
 
 
-def split_arguments(words: Sequence[str]) -> list[str]:
+def split_document_names(words: Sequence[str]) -> list[str]:
     """Return several names if the arguments are numbers or files, and else one text."""
-    return split_document_names(words, os.path.isfile)
+    return lists.split_document_names(words, os.path.isfile)
 
 
 def replace_file_by_digest(name: str) -> str:
@@ -48,7 +48,7 @@ def find_document(
     from axis.delivery.selection import Selection
     from axis.services.documents.reading import MAX_LISTED_CANDIDATES, build_ambiguity_error
 
-    if split_arguments([name])[1:]:
+    if split_document_names([name])[1:]:
         raise click.UsageError(translate("give one document here; `axis status` takes several"))
     resolver, text, selection = (
         session.resolver,

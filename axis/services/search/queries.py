@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import heapq
 import struct
-from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -76,14 +75,10 @@ class DocumentSearchResult:
     """A document found by a search, with its delivery counts by state."""
 
     package: Package
-    groups: Sequence[DeliveryGroup]
+    states: Mapping[DeliveryState, int]
+    groups: Sequence[DeliveryGroup] = ()
     document: DocumentState | None = None  #: set if the document has further packages or requests
     unrouted: UnroutedPackage | None = None
-
-    @property
-    def states(self) -> Counter[DeliveryState]:
-        """The number of deliveries in each state."""
-        return count_states(self.groups)
 
     @property
     def outcome(self) -> DocumentOutcome:
@@ -320,6 +315,7 @@ def load_search_results(
     return [
         DocumentSearchResult(
             package=packages.get(key) or unrouted[key].package,
+            states=count_states(groups.get(key, ())),
             groups=groups.get(key, ()),
             document=next(iter(documents.get(key, ())), None),
             unrouted=unrouted.get(key),

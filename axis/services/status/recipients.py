@@ -140,7 +140,9 @@ class RecipientReporter:
         why = explain_unconfirmed_deliveries(self.engine, lacking, now=self.now, lang=self.lang)
         reasons = find_failure_reasons(self.engine, lacking)
         with read_transaction(self.engine) as connection:
-            reasons |= find_returns(connection, [each for each in lacking if each.status_code])
+            answered = {each.id: each.package_id for each in lacking if each.status_code}
+            returns = find_returns(connection, set(answered.values()), delivery_ids=answered)
+        reasons |= {key: text for (_, key), text in returns.items()}
         return [[self._explain(report, why, reasons) for report in group] for group in reports]
 
     def create_sampler(self, each: int, scope: DocumentScope | None) -> RecipientSampler:

@@ -31,7 +31,7 @@ from axis.services.status.recipients import OfficeCard, RecipientReport, Recipie
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import read_transaction
 from axis.store.recipient_samples import MAX_WHOLE_DELIVERIES
-from axis.store.search import DeliveryGroup, select_chosen_deliveries
+from axis.store.search import DeliveryGroup, filter_chosen_deliveries
 
 ResultRow = dict[str, object]
 
@@ -153,7 +153,7 @@ def report_recipients(
         if with_settled or result.document or result.unrouted or any(map(_is_open, result.groups))
     ]
     own = [result for result in results if _get_document(result) is None]
-    large = [r for r in own if sampler and r.states.total() > MAX_WHOLE_DELIVERIES]
+    large = [r for r in own if sampler and sum(r.states.values()) > MAX_WHOLE_DELIVERIES]
     small = {r.package.id for r in own if r.groups} - {result.package.id for result in large}
     received = {r.package.id for r in own if scope and not scope.has_sent(r.package)}
     deliveries: dict[UUID, list[Delivery]] = defaultdict(list)
@@ -208,7 +208,7 @@ def _split_batch(results: Sequence[DocumentSearchResult]) -> Iterator[list[Docum
     part, size = list[DocumentSearchResult](), 0
     for result in results:
         part.append(result)
-        if (size := size + result.states.total()) >= _MAX_LOADED_DELIVERIES:
+        if (size := size + sum(result.states.values())) >= _MAX_LOADED_DELIVERIES:
             yield part
             part, size = [], 0
     if part:
@@ -221,7 +221,7 @@ def select_chosen(
     """Return a test for the recipients that a search selects, or that have no delivery yet."""
     with read_transaction(reporter.engine) as connection:
         ids = {key for report in reports for key in _list_delivery_ids(report)}
-        return partial(is_chosen, chosen=select_chosen_deliveries(connection, ids, wanted))
+        return partial(is_chosen, chosen=filter_chosen_deliveries(connection, ids, wanted))
 
 
 def is_chosen(report: RecipientReport, chosen: set[UUID]) -> bool:
@@ -263,7 +263,7 @@ def build_document_row(
         "accepted": package.accepted,
         "sum": progress.value,
         "outcome": result.outcome.value,
-        "deliveries": result.states.total(),
+        "deliveries": sum(result.states.values()),
         "progress": summarize_withdrawal(result.document, lang) or label.in_language(lang),
         "weak": package.weak,
         "sender_name": reporter.look_up([(package.sender_office, package.sender)])[0].name,

@@ -13,10 +13,12 @@ import sqlalchemy as sa
 
 from adapters.web.response import DownloadJob
 from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.selection import SelectedState, Selection
 from axis.delivery.states import OperatorAction
 from axis.envelope.values import BusinessType
 from axis.services.search.indexing import SearchIndexer
 from axis.store.engine import transaction
+from axis.store.search import SearchQuery, find_returns, select_chosen_deliveries
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from tests.support.admin_console import AdminConsole, open_admin_console
@@ -217,3 +219,17 @@ def test_the_equivalent_command_selects_no_more_than_the_account_may_read(
     commands = [shlex.split(text)[2:-2] for text in page.find("//code[@class='command']/text()")]
     assert commands == ([options] if options else [])
     assert not province.get("/search").find("//a[@download]")  # a browser would hide the refusal
+
+
+def test_the_helpers_of_a_search_take_packages(tmp_path, postgresql_engine):
+    world, _ = open_province(tmp_path, postgresql_engine)
+    key = world.send(document(1, to=tuple(CODES[:3])))
+    deliveries = list(world.deliveries(key).values())
+    world.take(deliveries[0])
+    delivered = SearchQuery(selection=Selection(states=frozenset({SelectedState.DELIVERED})))
+    with transaction(world.engine) as connection:
+        assert select_chosen_deliveries(connection, [key], SearchQuery()) == {
+            delivery.id for delivery in deliveries
+        }
+        assert select_chosen_deliveries(connection, [key], delivered) == {deliveries[0].id}
+        assert find_returns(connection, [key]) == {}

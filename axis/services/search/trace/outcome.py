@@ -178,18 +178,15 @@ def describe_recipient(recipient: RecipientState, state: DocumentState, lang: La
     return "; ".join(_iter_recipient_phrases(recipient, state, lang))
 
 
-def group_recipients(state: DocumentState, lang: Lang) -> list[tuple[str, list[str], int]]:
-    """Return each distinct line of :func:`describe_recipient` with its addresses and their number.
-
-    The largest group comes first.
-    """
+def group_recipients(state: DocumentState, lang: Lang) -> list[tuple[str, list[str]]]:
+    """Return each distinct line of :func:`describe_recipient` with its addresses, largest first."""
     groups: dict[str, list[str]] = {}
     counts = Counter[str]()
     for recipient in state.recipients:
         text = describe_recipient(recipient, state, lang)
         groups.setdefault(text, []).append(recipient.addresses[0])
         counts[text] += recipient.count
-    return [(text, groups[text], count) for text, count in counts.most_common()]
+    return [(text, groups[text]) for text, _ in counts.most_common()]
 
 
 def _iter_recipient_phrases(
