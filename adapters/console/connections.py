@@ -66,7 +66,7 @@ class ConnectionSummary:
     provinces: Sequence[ProvinceReachability]
     tiles: Sequence[ReachabilityTile]
     silent: Sequence[UnresponsiveSystem]  #: the most pressing first
-    #: if at most one province uses the axis, lists the first offices that do, in place of the map
+    #: lists the connected offices that replace the map; None if they are in several provinces
     list_few: Callable[[], Sequence[OfficeReachability]] | None = None
 
     @property

@@ -53,7 +53,7 @@ from axis.trust.attachments import describe_signature, describe_status
 
 #: Maximum number of addressees listed for a circular. The others are counted and shown on request.
 MAX_ADDRESSEES_SHOWN: Final = 50
-#: Of a circular's addressees in the same state, only this many are loaded.
+#: Maximum number of a circular's addressees that are loaded for each state.
 _SAMPLE_SIZE: Final = MAX_DETAILED_RECEIVERS
 #: Maximum number of history lines shown. A circular has thousands.
 MAX_HISTORY_LINES: Final = 300

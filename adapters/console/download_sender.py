@@ -25,8 +25,8 @@ from adapters.web.response import (
 from axis.errors import AxisError, FaultCategory
 from axis.formats.cancellation import CANCELLATION_CHECK
 
-#: A file that takes longer than this (s) is a long job. Only so many accounts may have one at a
-#: time, so that small files always find a place and most of the processor.
+#: A download that takes more than this many seconds is a long job. At most ``MAX_LONG_JOBS``
+#: accounts may run long jobs at a time, so that threads and processor time remain for small files.
 SHORT_JOB_S: Final = 10
 MAX_LONG_JOBS: Final = 2
 #: Maximum number of downloads that are queued, being prepared or being sent in one process.
@@ -116,7 +116,7 @@ class DownloadSender:
     async def _wait_for_either(
         self, tasks: Collection[asyncio.Task[Any]], share: _AccountShare
     ) -> AxisError | None:
-        """Wait until a task ends, or return why the file must not take any longer."""
+        """Wait until a task ends. Return the refusal if the download exceeds its time limit."""
         wait = partial(asyncio.wait, tasks, return_when=asyncio.FIRST_COMPLETED)
         if (await wait(timeout=SHORT_JOB_S))[0]:
             return None

@@ -177,9 +177,7 @@ class ConsoleRequest:
             found = parse_typed_date(text)
         except ValueError as error:
             raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy") from error
-        if not 1990 <= found.year <= 2200:
-            raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy")
-        return found
+        return _check_year(name, found)
 
     def get_days(
         self, first: str, last: str, *, is_ahead: bool = False
@@ -197,10 +195,7 @@ class ConsoleRequest:
                 raise
             name = first if error.facts["text"] == since else last
             raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy") from error
-        for name, day in zip((first, last), days, strict=True):
-            if day and not 1990 <= day.year <= 2200:
-                raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy")
-        return days
+        return _check_year(first, days[0]), _check_year(last, days[1])
 
     def get_choice(self, name: str, known: Sequence[str]) -> str:
         """Return a field that must be empty or one of the allowed values.
@@ -300,3 +295,10 @@ def parse_cookies(scope: Scope) -> dict[str, str]:
                 continue
             found |= {key: morsel.value for key, morsel in jar.items()}
     return found
+
+
+def _check_year(name: str, day: date | None) -> date | None:
+    """Return the day in a field, or raise ``http.parameter`` if its year is implausible."""
+    if day and not 1990 <= day.year <= 2200:
+        raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy")
+    return day

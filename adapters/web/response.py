@@ -66,7 +66,7 @@ class ConsoleResponse:
 
 
 class DownloadCancelledError(Exception):
-    """Nobody waits for a file any more."""
+    """The download was cancelled while its file was being prepared."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -53,7 +53,7 @@ def match_answer(
     if len(candidates) > 1:
         raise build_ambiguity_error("status.ambiguous", name, candidates)
     known = [request for m in candidates or matches for request in requests[m.document.id]]
-    # Of one change's requests, that about a returned package comes last, so that the answer counts.
+    # Within one change, a request about a returned package sorts last, so that the answer counts.
     known.sort(
         key=lambda r: (r.asked_at, r.package_id, _is_about_returned(documents, r), r.delivery_id)
     )

@@ -6,12 +6,12 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Final
 
-#: A function that raises an exception if nobody waits for the result any more.
+#: A function that raises an exception if the caller has cancelled the work.
 CANCELLATION_CHECK: Final[ContextVar[Callable[[], None]]] = ContextVar(
     "cancellation check", default=lambda: None
 )
 
 
 def raise_if_cancelled() -> None:
-    """Call the present context's check. Slow loops do this for each row or page."""
+    """Call the current context's check. Slow loops do this for each row or page."""
     CANCELLATION_CHECK.get()()

@@ -48,7 +48,7 @@ def refresh_work_lists(spool: AgentSpool) -> bool:
 
 
 def include_earlier_entries(spool: AgentSpool) -> None:
-    """Mark, once, the entries that an agent with fewer work lists has saved."""
+    """Mark the entries saved by an earlier version for a refresh. This happens only once."""
     if not spool.get_value("work lists have unanswered changes"):
         with spool.transaction():
             spool.connection.execute(

@@ -422,6 +422,7 @@ def _print_certificates(
             }
             for row in rows
         ]
+    # The message extractor finds the headings only if each call names its constant.
     if before is None:
         print_rows(rows, as_json=as_json, columns=_COLUMNS)
     else:

@@ -141,11 +141,12 @@ LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, BilingualText]]] = {
     "status": {
         **BUSINESS_STATUS_LABELS,
         "13": BilingualText(en="13, recall requested", vi="13, yêu cầu lấy lại văn bản"),
-        **{
-            code: BilingualText(en=label.en, vi=label.vi.replace("thu hồi", "lấy lại"))
-            for code in ("15", "16")
-            if (label := BUSINESS_STATUS_LABELS[code])
-        },
+        "15": BilingualText(
+            en="15, update or recall accepted", vi="15, đồng ý cập nhật hoặc lấy lại"
+        ),
+        "16": BilingualText(
+            en="16, update or recall refused", vi="16, từ chối cập nhật hoặc lấy lại"
+        ),
     },
     "reason": _REASON_LABELS,
     "weak": WEAKNESS_LABELS,

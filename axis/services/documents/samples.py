@@ -31,7 +31,7 @@ class RecipientSampler:
     is_wanted: Callable[[str], bool] | None = None  #: so are these addresses
 
     def sample_offices(self, connection: sa.Connection, ids: Collection[UUID]) -> dict[str, int]:
-        """Return some offices of the documents with these packages, and what each stands for."""
+        """Return a sample of the documents' offices, with the number that each represents."""
         ids = find_related_ids(connection, ids).union(ids)
         marked = build_recipient_filter(self.selection, None)
         if self.is_wanted:
@@ -45,9 +45,9 @@ class RecipientSampler:
     def sample_deliveries(
         self, connection: sa.Connection, groups: Sequence[DeliveryGroup]
     ) -> Collection[tuple[Delivery, int]]:
-        """Return some deliveries of some groups, and what each stands for.
+        """Return a sample of the groups' deliveries, with the number that each represents.
 
-        Of a package whose groups have selected deliveries, only those are counted.
+        If the selection matches some deliveries of a package, only those are counted.
         """
         found: dict[UUID, tuple[Delivery, int]] = {}
         sample = partial(store.sample_deliveries, connection, each=self.each)
@@ -64,7 +64,7 @@ class RecipientSampler:
 
 
 def add_counts(state: DocumentState, counts: Mapping[str, int]) -> DocumentState:
-    """Return the state of a sample, in which each recipient knows how many it stands for."""
+    """Return the state with the number of offices that each sampled recipient represents."""
     if not counts:
         return state
     recipients = (replace(each, count=counts.get(each.office_id, 1)) for each in state.recipients)

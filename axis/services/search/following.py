@@ -67,7 +67,7 @@ class SearchFollower:
 
 
 def _summarize(groups: Iterable[DeliveryGroup]) -> Counter[object]:
-    """Count deliveries by state, and by whether they are returned. Other statuses are no news."""
+    """Count deliveries by state and by whether they are returned, ignoring other statuses."""
     counts = Counter[object]()
     for group in groups:
         counts[group.state, group.status_code == REFUSED_STATUS] += group.size

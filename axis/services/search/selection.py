@@ -138,10 +138,10 @@ class SelectionResolver:
             return texts, find(texts)
         except AxisError as error:
             names = split_names(texts, is_gradual=True)
-            # An action must not change more than what was named beyond doubt.
+            # Actions do not split lists, because a wrong split would change other deliveries.
             if self.is_for_action or not error.code.endswith("unknown") or names in ([], texts):
                 raise
-        # Of several values, only those that name nothing are split.
+        # Of several values, only the unknown ones are split.
         parts = texts if texts[1:] else names
         if len(parts) <= MAX_VALUES:
             parts = parts if texts[1:] else _rejoin_names(texts[0], parts, find)
@@ -301,7 +301,7 @@ class SelectionResolver:
         }
         below = frozenset(expand_with_subordinates(self.load_directory(), parents))
         found = match(name, within=below if self._within is None else below & self._within)
-        # Among so many communes, some words of one name are nearly always those of another.
+        # Commune names share many words, so the name must match exactly at its end.
         get_key = fold_diacritics if name.isascii() else to_comparison_key
         return [office for office in found if f" {get_key(name)}," in f" {get_key(office.name)},"]
 

@@ -217,7 +217,7 @@ class _WorkbookChecker:
         if shown not in ((expected, plain) if self._report_wording else (expected,)):
             return False
         if value is None or isinstance(value, str):
-            # Version 1.2.0 has kept direction marks.
+            # Workbooks written by version 1.2.0 contain direction marks.
             forms = map(_escape_text, (value, remove_direction_marks(value))) if value else [None]
             return figure is None and text in forms
         since = value - _EXCEL_EPOCH if isinstance(value, datetime) else value

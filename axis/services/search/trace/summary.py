@@ -55,9 +55,8 @@ def count_state_names(
     """Count deliveries by the names of their states, in the given order of states."""
     counts = Counter[tuple[DeliveryState, str]]()
     for each in deliveries:
-        counts[each.state, name_delivery_state(each.state, each.held_reason, lang)] += count_of(
-            each
-        )
+        name = name_delivery_state(each.state, each.held_reason, lang)
+        counts[each.state, name] += count_of(each)
     return [(s, name, n) for state in order for (s, name), n in counts.items() if s is state]
 
 
