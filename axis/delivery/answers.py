@@ -53,10 +53,7 @@ def match_answer(
     if len(candidates) > 1:
         raise build_ambiguity_error("status.ambiguous", name, candidates)
     known = [request for m in candidates or matches for request in requests[m.document.id]]
-    # Within one change, a request about a returned package sorts last, so that the answer counts.
-    known.sort(
-        key=lambda r: (r.asked_at, r.package_id, _is_about_returned(documents, r), r.delivery_id)
-    )
+    known.sort(key=lambda request: _rank_request(documents, request))
     implied = _list_implied_requests(documents, candidates or matches, offices)
     # A successor answers for its own copy, rather than for that of a closed office.
     reporter = status.sender.organ_id
@@ -79,6 +76,17 @@ def match_answer(
     if request.outcome is ChangeOutcome.MOOT and _is_about_returned(documents, request):
         effect = StatusEffect.ADVANCE  # the office owes no answer, but one that it gives counts
     return effect, request
+
+
+def _rank_request(documents: DocumentSet, request: ChangeRequestRecord) -> tuple[object, ...]:
+    """Return a request's sort key. An answer is recorded on the last request that it can mean.
+
+    Of one change's requests, that about a returned package comes last, so that the answer counts.
+    Otherwise it is that about the original, so that the answer is among the original's receipts.
+    """
+    is_about_original = not is_update(documents.packages[request.target_package_id])
+    is_returned = _is_about_returned(documents, request)
+    return request.asked_at, request.package_id, is_returned, is_about_original, request.delivery_id
 
 
 def _select_meant(
