@@ -16,31 +16,32 @@ from axis.errors import AxisError, Refusal, load_error_catalogue
 class Me(ApiSchema, frozen=True):
     """The caller's identity, permissions and limits."""
 
-    system_id: str
-    proof: str  #: ``token`` or ``certificate``
-    credential: str  #: its id
-    scopes: list[str]
-    rate: str
-    quota: str
-    quota_bytes: int
-    package_bytes: int
-    part_bytes: int
-    wait_s: int
-    poll_s: int
-    axis: str  #: version
-    expires_at: datetime | None = None  #: when the credential ends
+    system_id: str  #: The ID of the calling system.
+    proof: str  #: How it has authenticated: `token` or `certificate`.
+    credential: str  #: The ID of that token or certificate.
+    scopes: list[str]  #: The credential's scopes, such as `send` and `receive`.
+    rate: str  #: The rate limit for requests, such as `600/minute`.
+    quota: str  #: The limit for submissions, such as `100000/day`.
+    quota_bytes: int  #: The limit for the bytes submitted in a day.
+    package_bytes: int  #: The maximum size of a package.
+    part_bytes: int  #: The maximum size of a detached attachment.
+    wait_s: int  #: The longest wait for a validation result, in seconds.
+    poll_s: int  #: The longest wait for a delivery, in seconds.
+    axis: str  #: The version of the axis.
+    expires_at: datetime | None = None  #: When the credential expires.
 
 
 class Explained(ApiSchema, frozen=True):
     """The explanation of an error code in English and Vietnamese."""
 
-    code: str
+    code: str  #: The error code.
+    #: `input` (correct the request), `outage` (retry later) or `axis` (tell the operator).
     fault: str
-    meaning: str
-    en: str
-    vi: str
-    hint_en: str
-    hint_vi: str
+    meaning: str  #: A short explanation.
+    en: str  #: The English message, with placeholders in braces.
+    vi: str  #: The Vietnamese message.
+    hint_en: str  #: The next step in English.
+    hint_vi: str  #: The next step in Vietnamese.
 
 
 async def get_caller_info(call: RestRequest) -> ApiResponse:

@@ -21,7 +21,7 @@ class AttachmentReports(ApiSchema, frozen=True):
     Inline attachments are listed before detached ones.
     """
 
-    items: list[AttachmentReport]
+    items: list[AttachmentReport]  #: One report for each attachment.
 
 
 async def list_sent_attachments(call: RestRequest) -> ApiResponse:

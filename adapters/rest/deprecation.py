@@ -25,19 +25,19 @@ DEPRECATION_POLICY: Final = (
 class Going(ApiSchema, frozen=True):
     """A deprecated API operation that is scheduled for removal."""
 
-    operation: str  #: its operationId
-    method: str
-    path: str
-    deprecated_at: datetime
-    sunset_at: datetime
-    instead: str  #: the path of what takes its place
+    operation: str  #: Its `operationId`.
+    method: str  #: Its HTTP method.
+    path: str  #: Its path.
+    deprecated_at: datetime  #: When it was deprecated.
+    sunset_at: datetime  #: The earliest time of its removal.
+    instead: str  #: The path of its replacement.
 
 
 class Deprecations(ApiSchema, frozen=True):
     """The deprecation policy and the list of deprecated API operations."""
 
-    policy: str
-    items: list[Going]
+    policy: str  #: How long deprecated operations remain available.
+    items: list[Going]  #: The deprecated operations.
 
 
 def list_deprecations(operations: Iterable[ApiOperation]) -> Deprecations:

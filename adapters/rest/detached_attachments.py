@@ -32,18 +32,18 @@ if TYPE_CHECKING:
 class DeliveredPart(ApiSchema, frozen=True):
     """An attachment that is delivered separately from its envelope."""
 
-    content_id: str
-    name: str | None  #: as the envelope signs it; for people, never a path
-    content_type: str | None  #: as declared; do not rely on it
-    sha256: str
-    size_bytes: int
-    href: str
+    content_id: str  #: The attachment's `ContentId` in the package.
+    name: str | None  #: The name as the sender wrote it. Never use it as a path.
+    content_type: str | None  #: The media type that the sender has declared. Do not rely on it.
+    sha256: str  #: The SHA-256 digest of the content, in lower-case hexadecimal.
+    size_bytes: int  #: The size of the content in bytes.
+    href: str  #: The path from which to download the file.
 
 
 class DeliveredParts(ApiSchema, frozen=True):
     """A delivery's detached attachments in manifest order."""
 
-    items: list[DeliveredPart]
+    items: list[DeliveredPart]  #: The attachments.
 
 
 async def put_attachment(call: RestRequest) -> ApiResponse:

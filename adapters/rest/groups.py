@@ -16,7 +16,7 @@ from axis.trust.access.values import AccessScope
 class GroupList(ApiSchema, frozen=True):
     """The address groups that the caller may address, ordered by code."""
 
-    items: list[GroupEntry]
+    items: list[GroupEntry]  #: The groups.
 
 
 async def list_groups(call: RestRequest) -> ApiResponse:

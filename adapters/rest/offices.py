@@ -47,15 +47,16 @@ _SNAPSHOT_LOCK: Final = threading.Lock()
 class OfficeList(ApiSchema, frozen=True):
     """A page of the office directory, or of the offices changed since a version."""
 
-    items: list[Entry]
-    version: int  #: ask with it as ``since`` next time, once ``next`` is null
-    next: str | None  #: give it as ``after``, with the same ``since``
+    items: list[Entry]  #: The offices of this page.
+    version: int  #: The directory's version. After the last page, save it as the next `since`.
+    #: The `after` parameter for the next page with the same `since`, or null on the last page.
+    next: str | None
 
 
 class Found(ApiSchema, frozen=True):
     """The offices that match a search, best match first."""
 
-    items: list[Entry]
+    items: list[Entry]  #: The offices.
 
 
 class Way(ApiSchema, frozen=True, omit_defaults=True):
@@ -64,18 +65,19 @@ class Way(ApiSchema, frozen=True, omit_defaults=True):
     If an operator must choose the office, the reason and the candidates are given instead.
     """
 
-    served: Entry | None = None
-    held: str | None = None
+    served: Entry | None = None  #: The office that receives the documents.
+    held: str | None = None  #: The code of the reason if no office can receive them.
+    #: The offices among which an operator must choose.
     candidates: list[Entry] = msgspec.field(default_factory=list)
 
 
 class Lookup(ApiSchema, frozen=True):
     """The result of looking up an office by its current or former code."""
 
-    at: datetime
-    office: Entry
-    now: Way
-    accepts: list[str]  #: the message types that who is served takes now, such as ``dossier/1``
+    at: datetime  #: The time for which the code was resolved.
+    office: Entry  #: The office that had the code at that time.
+    now: Way  #: Where a document with this code goes today.
+    accepts: list[str]  #: The message types that the receiving office accepts, such as `dossier/1`.
 
 
 async def list_offices(call: RestRequest) -> ApiResponse:

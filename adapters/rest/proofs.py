@@ -44,27 +44,27 @@ TEXT_MEDIA_TYPE: Final = "text/plain"
 class Told(ApiSchema, frozen=True):
     """One event in a package's history, with a human-readable description."""
 
-    at: datetime
-    event: str
-    text: str
-    index: int | None
-    delivery_id: UUID | None
+    at: datetime  #: The time of the event.
+    event: str  #: The kind of event.
+    text: str  #: The event as a sentence, in the language of `Accept-Language`.
+    index: int | None  #: The position of its entry in the ledger's log, once it has one.
+    delivery_id: UUID | None  #: The delivery that the event concerns, if any.
 
 
 class History(ApiSchema, frozen=True):
     """A package's events in chronological order."""
 
-    title: str
-    items: list[Told]
+    title: str  #: A heading that names the document.
+    items: list[Told]  #: The events.
 
 
 class Growth(ApiSchema, frozen=True):
     """A consistency proof that shows that the ledger is append-only (RFC 9162 §2.1.4)."""
 
-    log: int
-    old: int
-    new: int
-    path: list[str]  #: hashes in Base64
+    log: int  #: The number of the log, normally its year.
+    old: int  #: The size of the log at the older checkpoint.
+    new: int  #: The size of the log at the newer checkpoint.
+    path: list[str]  #: The hashes of the proof in Base64.
 
 
 async def list_package_receipts(call: RestRequest) -> ApiResponse:

@@ -46,60 +46,64 @@ _REPORT_POLL_INTERVAL_S: Final = 0.25
 class NamedOffice(ApiSchema, frozen=True):
     """An office or address group in a package."""
 
-    code: str
-    name: str | None  #: from the directory, or else as the sender wrote it
+    code: str  #: The code of the office or group.
+    name: str | None  #: Its name in the directory, or else as the sender wrote it.
 
 
 class DocumentReference(ApiSchema, frozen=True):
     """An earlier document that a package answers, changes or reports on."""
 
-    organ_id: str | None = None
-    code: str | None = None
-    promulgation_date: date | None = None
-    document_id: str | None = None
+    organ_id: str | None = None  #: The code of the office that issued the document.
+    code: str | None = None  #: The document's number and notation.
+    promulgation_date: date | None = None  #: Its date of issue.
+    document_id: str | None = None  #: Its `DocumentId`.
 
 
 class PlainFile(ApiSchema, frozen=True):
     """An attachment without its Base64 encoding and ZIP wrapper."""
 
-    name: str | None  #: as the sender wrote it; never use it as a path
-    file_name: str  #: safe on every platform, and unique within the package
-    content_type: str | None  #: as declared; do not rely on it
-    description: str | None
-    sha256: str
-    size_bytes: int
-    href: str
-    report: AttachmentReport | None  #: null for a refused package
+    name: str | None  #: The name as the sender wrote it. Never use it as a path.
+    file_name: str  #: A name that is safe on every platform, and unique within the package.
+    content_type: str | None  #: The media type that the sender has declared. Do not rely on it.
+    description: str | None  #: The sender's description of the file.
+    sha256: str  #: The SHA-256 digest of the content, in lower-case hexadecimal.
+    size_bytes: int  #: The size of the content in bytes.
+    href: str  #: The path from which to download the file.
+    #: The results of the axis's checks, or null for a refused package.
+    report: AttachmentReport | None
 
 
 class Header(ApiSchema, frozen=True):
     """The fields of a package. Those that its kind does not have are null or empty."""
 
-    package_id: UUID
-    kind: str
-    sender: NamedOffice
-    recipients: list[NamedOffice]
-    document_id: str | None
-    sign: str | None  #: number and notation
-    subject: str | None
-    attachments: list[PlainFile]
-    business_type: str | None = None
-    number: str | None = None
-    notation: str | None = None
-    issued_on: date | None = None
-    place: str | None = None
-    type_name: str | None = None
-    content: str | None = None
-    signer: str | None = None
-    position: str | None = None
-    priority: int = 0  #: 0 normal, 1 urgent, 2 very urgent, 3 express, 4 express at a set hour
-    due_on: date | None = None
+    package_id: UUID  #: The ID of the package.
+    kind: str  #: `document`, `status`, or the name of another message type.
+    sender: NamedOffice  #: The sending office.
+    recipients: list[NamedOffice]  #: The addressees as the sender wrote them.
+    document_id: str | None  #: The `DocumentId`. Different documents can have the same one.
+    sign: str | None  #: The document's number and notation, such as `12/BC-UBND`.
+    subject: str | None  #: The subject of a document, or the description of a status.
+    attachments: list[PlainFile]  #: The files, including detached ones.
+    business_type: str | None = None  #: For a document: `new`, `recall`, `update` or `replace`.
+    number: str | None = None  #: The document's number without its notation.
+    notation: str | None = None  #: The notation, such as `BC-UBND`.
+    issued_on: date | None = None  #: The date of issue.
+    place: str | None = None  #: The place of issue.
+    type_name: str | None = None  #: The document type, such as `Báo cáo`.
+    content: str | None = None  #: The summary of the content.
+    signer: str | None = None  #: The full name of the person who signed.
+    position: str | None = None  #: The position of that person.
+    #: The urgency: 0 normal, 1 urgent, 2 very urgent, 3 express, 4 express at a set hour.
+    priority: int = 0
+    due_on: date | None = None  #: The date by which recipients must reply.
+    #: The documents that the package answers, changes or reports on.
     about: Sequence[DocumentReference] = ()
-    reason: str | None = None  #: of a recall, update or replacement
-    added: Sequence[str] = ()
-    removed: Sequence[str] = ()
-    status_code: str | None = None
-    weak: str | None = None  #: the weakness of its signature, such as ``legacy-unsigned``
+    reason: str | None = None  #: The reason for a recall, update or replacement.
+    added: Sequence[str] = ()  #: The codes of the recipients that an update adds.
+    removed: Sequence[str] = ()  #: The codes of the recipients that an update removes.
+    status_code: str | None = None  #: For a status, its code, such as `03`.
+    #: The weakness of the package's signature, such as `legacy-unsigned`, or null.
+    weak: str | None = None
 
 
 class _ReadablePackage(NamedTuple):

@@ -26,39 +26,40 @@ _DocumentName = Annotated[str, msgspec.Meta(max_length=200, pattern=r"^[^\x00-\x
 class LedgerGap(ApiSchema, frozen=True):
     """A period from which the axis may have lost packages and confirmations."""
 
-    log: int
-    since: datetime
-    until: datetime
-    receipt: str  #: the signed statement of the gap
-    is_repaired: bool
+    log: int  #: The number of the log that begins with the statement of this gap.
+    since: datetime  #: The start of the period.
+    until: datetime  #: When service was resumed.
+    receipt: str  #: The signed statement of the gap, in C2SP tlog-proof format.
+    is_repaired: bool  #: Whether the caller has reported its repair.
 
 
 class MissingContent(ApiSchema, frozen=True):
     """An accepted package whose bytes must be submitted again."""
 
-    package_id: UUID
-    sha256: str
+    package_id: UUID  #: The ID of the package.
+    sha256: str  #: The SHA-256 digest of the content, in lower-case hexadecimal.
 
 
 class RecoveryState(ApiSchema, frozen=True):
     """What the caller must know after a restore of the axis."""
 
-    is_stopped: bool
-    gaps: list[LedgerGap]
-    missing: list[MissingContent]
+    is_stopped: bool  #: The axis accepts no packages until its administrators resume service.
+    gaps: list[LedgerGap]  #: The periods from which data may be lost.
+    missing: list[MissingContent]  #: The caller's packages whose content the axis lacks.
 
 
 class HeldCheckpoint(ApiSchema, frozen=True):
     """The newest signed checkpoint that the caller holds."""
 
+    #: The signed note, which is the part of a receipt after its first empty line.
     checkpoint: Annotated[str, msgspec.Meta(max_length=50_000, pattern=r"^[^\x00]*$")]
 
 
 class RepairReport(ApiSchema, frozen=True):
     """The report that the caller has resubmitted its packages from a gap."""
 
-    log: int
-    #: the documents that it cannot resubmit
+    log: int  #: The `log` of the gap.
+    #: The numbers of the documents that the caller cannot submit again.
     lost: Annotated[tuple[_DocumentName, ...], msgspec.Meta(max_length=MAX_LOST_DOCUMENTS)] = ()
 
 

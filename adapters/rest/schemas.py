@@ -27,198 +27,218 @@ class ApiSchema(msgspec.Struct, frozen=True, kw_only=True):
 class Recipient(ApiSchema, frozen=True):
     """One recipient of a package and the state of its delivery."""
 
-    delivery_id: UUID
-    address: str  #: the OrganId as the sender wrote it
+    delivery_id: UUID  #: The ID of the delivery.
+    address: str  #: The recipient's code as the sender wrote it.
+    #: The transport state: `held`, `parked`, `routed`, `offered`, `fetched`, `confirmed`,
+    #: `refused`, `expired`, `recalled`, `undeliverable` or `redirected`. It stays `confirmed` after
+    #: an agreed recall, whose result is in `document`.
     state: str
-    held_reason: str | None
-    status_code: str | None  #: where the course of business statuses is: 01 … 16
-    routed_at: datetime
-    fetched_at: datetime | None
+    held_reason: str | None  #: The code of the cause if the delivery is delayed or has failed.
+    status_code: str | None  #: The furthest status that the recipient has reported, such as `03`.
+    routed_at: datetime  #: When the delivery was created or last released.
+    fetched_at: datetime | None  #: When the receiving system downloaded the package.
+    #: When the receiving system confirmed that it has stored the package.
     confirmed_at: datetime | None
-    ended_at: datetime | None
-    redirect_of: UUID | None
-    why: str | None = None  #: the reason given for refusing or ending it; not filled in lists
-    doubt: str | None = None  #: what the link to the national axis could not rule out
+    ended_at: datetime | None  #: When the delivery ended without a confirmation.
+    redirect_of: UUID | None  #: The delivery that this one replaces after a redirection.
+    #: The reason that was given for refusing or ending the delivery. Lists omit it.
+    why: str | None = None
+    doubt: str | None = None  #: What the link to the national axis could not rule out, as a code.
 
 
 class Problem(ApiSchema, frozen=True, omit_defaults=True):
     """An error response in RFC 9457 problem details format."""
 
-    type: str
-    title: str
-    status: int
-    code: str
+    type: str  #: The path of the error's explanation.
+    title: str  #: What has happened, in the language of `Accept-Language`.
+    status: int  #: The HTTP status code.
+    code: str  #: A stable code for programs, such as `recipient.unknown`.
+    #: `input` (correct the request), `outage` (retry later) or `axis` (tell the operator).
     fault: str
-    hint: str
-    instance: str = ""
-    package_id: UUID | None = None
-    place: Place | None = None
-    errors: list[Fault] = []
+    hint: str  #: The next step, in the language of `Accept-Language`.
+    instance: str = ""  #: The ID of the request, for questions to the operator.
+    package_id: UUID | None = None  #: The ID of the refused package.
+    place: Place | None = None  #: Where the error is in the package.
+    errors: list[Fault] = []  #: All errors of a refused package.
 
 
 class Place(ApiSchema, frozen=True, omit_defaults=True):
     """The location of an error in a package."""
 
-    xpath: str | None = None
-    line: int | None = None
-    column: int | None = None
+    xpath: str | None = None  #: The path of the element.
+    line: int | None = None  #: The line, counting from 1.
+    column: int | None = None  #: The column in that line.
 
 
 class Fault(ApiSchema, frozen=True, omit_defaults=True):
     """A single error, with its code, message and hint."""
 
-    code: str
+    code: str  #: A stable code for programs, such as `recipient.unknown`.
+    #: `input` (correct the request), `outage` (retry later) or `axis` (tell the operator).
     fault: str
-    text: str
-    hint: str
-    place: Place | None = None
+    text: str  #: What has happened, in the language of `Accept-Language`.
+    hint: str  #: The next step, in the language of `Accept-Language`.
+    place: Place | None = None  #: Where the error is in the package.
 
 
 class Step(ApiSchema, frozen=True):
     """A ledger entry that records one event for a package or delivery."""
 
-    entry_id: UUID
-    event: str
-    time: str
-    log: int | None  #: the year; null while the step waits for its place
-    index: int | None  #: place in the log
-    delivery_id: UUID | None
-    receipt: str | None  #: C2SP tlog-proof; null until it is signed for, which takes a second
+    entry_id: UUID  #: The ID of the ledger entry.
+    event: str  #: The URI of the event, which ends with a name such as `ContentHandover`.
+    time: str  #: The time of the event in UTC (RFC 3339).
+    #: The number of the log, normally its year. It is null until the entry is in the log.
+    log: int | None
+    index: int | None  #: The position in the log, counting from 0.
+    delivery_id: UUID | None  #: The delivery that the event concerns, if any.
+    #: The receipt in C2SP tlog-proof format. It is null until the entry is signed.
+    receipt: str | None
 
 
 class Steps(ApiSchema, frozen=True):
     """A page of ledger entries in ledger order."""
 
-    items: list[Step]
-    count: int  #: of all, of which ``skip`` and ``limit`` choose some
+    items: list[Step]  #: The entries of this page.
+    count: int  #: The number of entries on all pages.
 
 
 class DocumentRequest(ApiSchema, frozen=True):
     """What a recall, update or replacement asks of one recipient, and what became of that."""
 
-    package_id: UUID
-    kind: str  #: ``recall``, ``take-back``, ``removal``, ``update`` or ``replace``
-    outcome: str  #: ``pending``, ``stopped``, ``agreed``, ``refused``, ``moot`` or ``unknown``
-    concerns_update: bool  #: it recalls an update, and not the document
-    overridden: bool  #: the sender has cancelled this recall or removal
-    delivered: bool  #: the change has reached the office's mailbox
-    confirmed: bool  #: the office's system has confirmed the change, or the office has answered
-    withdrawn: bool  #: the sender has recalled the update or replacement
+    package_id: UUID  #: The package with the change.
+    kind: str  #: `recall`, `take-back` (status 13), `removal`, `update` or `replace`.
+    #: `pending` (an answer is due), `agreed`, `refused`, `stopped` (the office never got the
+    #: document), `moot` (no answer is needed) or `unknown` (after a restore).
+    outcome: str
+    concerns_update: bool  #: It recalls an update, and not the document.
+    overridden: bool  #: The sender has cancelled this recall or removal.
+    delivered: bool  #: The change has reached the office's mailbox.
+    confirmed: bool  #: The office's system has confirmed the change, or the office has answered.
+    withdrawn: bool  #: The sender has recalled the update or replacement.
 
 
 class DocumentRecipient(ApiSchema, frozen=True):
     """The current state of a document at one office."""
 
-    addresses: list[str]
-    office_id: str
-    wanted: bool  #: whether the sender still wants the office to have the document
-    #: ``received``, ``in-transit``, ``stuck``, ``failed``, ``returned``, ``recalled`` or
-    #: ``unknown``
+    addresses: list[str]  #: The codes under which the sender has addressed the office.
+    office_id: str  #: The office's permanent ID in the directory.
+    wanted: bool  #: Whether the sender still wants the office to have the document.
+    #: `received`, `in-transit`, `stuck`, `failed`, `returned`, `recalled` or `unknown`.
     reception: str
-    version: UUID | None  #: the package with the latest version that the office has
-    status_code: str | None  #: its furthest status, from 01 to 06
-    due_date: date | None
-    requests: list[DocumentRequest]
+    version: UUID | None  #: The package with the latest version that the office has.
+    status_code: str | None  #: The office's furthest status, from `01` to `06`.
+    due_date: date | None  #: The due date that has reached the office.
+    requests: list[DocumentRequest]  #: The changes that concern the office, oldest first.
 
 
 class Document(ApiSchema, frozen=True):
     """The current state of the document that a package is part of or recalls."""
 
-    id: UUID
-    outcome: str  #: ``in-force``, ``partly-recalled``, ``recalled`` or ``replaced``
-    version: UUID  #: the package with the version in force
-    due_date: date | None
-    withdrawn_by: list[UUID]  #: the recalls or replacements that determine the outcome
-    recipients: list[DocumentRecipient]
-    #: the original was not submitted here, so ``outcome`` describes only the known recipients
+    id: UUID  #: The ID of the document's first package.
+    #: `in-force`, `partly-recalled`, `recalled` or `replaced`. This is the sender's decision;
+    #: `recipients` shows whether the offices have agreed.
+    outcome: str
+    version: UUID  #: The package with the version in force.
+    due_date: date | None  #: The due date in force.
+    withdrawn_by: list[UUID]  #: The recalls or replacements that determine the outcome.
+    recipients: list[DocumentRecipient]  #: The state at each office.
+    #: The original was not submitted here, so there may be further recipients.
     may_lack_recipients: bool = False
 
 
 class Package(ApiSchema, frozen=True, omit_defaults=True):
     """A package and its verdict: ``waiting``, ``accepted`` or ``refused``."""
 
-    package_id: UUID
-    state: str
-    sha256: str
-    size_bytes: int
+    package_id: UUID  #: The ID of the package.
+    state: str  #: `waiting` for validation, `accepted` or `refused`.
+    sha256: str  #: The SHA-256 digest of the content, in lower-case hexadecimal.
+    size_bytes: int  #: The size of the content in bytes.
+    #: The paths of the package (`self`), and of its `body`, `receipts` and `history`.
     links: dict[str, str] = {}
-    received_at: datetime | None = None
-    decided_at: datetime | None = None
-    kind: str | None = None
-    document_id: str | None = None
-    sign: str | None = None
-    subject: str | None = None
-    sender: str | None = None
-    status_code: str | None = None
-    priority: int | None = None
-    refusal: Fault | None = None
-    #: the sender's latest package before it with the same DocumentId
+    received_at: datetime | None = None  #: When the package reached the axis.
+    decided_at: datetime | None = None  #: When the package was accepted or refused.
+    kind: str | None = None  #: `document`, `status`, or the name of another message type.
+    document_id: str | None = None  #: The `DocumentId`. Different documents can have the same one.
+    sign: str | None = None  #: The document's number and notation, such as `12/BC-UBND`.
+    subject: str | None = None  #: The subject of a document, or the description of a status.
+    sender: str | None = None  #: The code of the sending office.
+    status_code: str | None = None  #: For a status, its code, such as `03`.
+    priority: int | None = None  #: The urgency, from 0 (normal) to 4.
+    refusal: Fault | None = None  #: Why the package was refused, or why it is still waiting.
+    #: The sender's previous package with the same `DocumentId`.
     earlier_package_id: UUID | None = None
-    weak: str | None = None  #: the weakness of its signature, such as ``legacy-unsigned``
-    recipient_count: int = 0
-    recipient_states: dict[str, int] = {}
+    #: The weakness of the package's signature, such as `legacy-unsigned`, or null.
+    weak: str | None = None
+    recipient_count: int = 0  #: The number of deliveries.
+    recipient_states: dict[str, int] = {}  #: The number of deliveries in each state.
+    #: The deliveries. A list of packages omits them if there are more than 100.
     recipients: list[Recipient] = []
-    receipts: Steps | None = None  #: in the answer to a submission that prefers them
-    document: Document | None = None  #: only in the answer for a single package
+    #: The first receipts, if the submission had the header `Prefer: receipts`.
+    receipts: Steps | None = None
+    #: The state of the document after all its changes. Lists of packages omit it.
+    document: Document | None = None
 
 
 class PackageList(ApiSchema, frozen=True):
     """A page of the packages that a system sent, newest first."""
 
-    items: list[Package]
-    cursor: str | None  #: where the list goes on; null at its end
+    items: list[Package]  #: The packages of this page.
+    cursor: str | None  #: The `cursor` parameter for the next page, or null on the last page.
 
 
 class Item(ApiSchema, frozen=True):
     """A mailbox entry for a delivery that the receiving system has not confirmed yet."""
 
-    delivery_id: UUID
-    package_id: UUID
-    address: str
-    office: str  #: the code that the receiving office has now; its statuses come from it
-    from_: str = msgspec.field(name="from")
-    kind: str
-    business_type: str | None  #: of a document: ``new``, ``recall``, ``update`` or ``replace``
-    document_id: str | None
-    sign: str | None
-    subject: str | None
-    status_code: str | None  #: what a status package says
-    lane: str
+    delivery_id: UUID  #: The ID of the delivery.
+    package_id: UUID  #: The ID of the package.
+    address: str  #: The recipient's code as the sender wrote it.
+    office: str  #: The current code of the receiving office. Send statuses from this office.
+    from_: str = msgspec.field(name="from")  #: The code of the sending office.
+    kind: str  #: `document`, `status`, `connection-check`, or the name of another message type.
+    business_type: str | None  #: For a document: `new`, `recall`, `update` or `replace`.
+    document_id: str | None  #: The `DocumentId`. Different documents can have the same one.
+    sign: str | None  #: The document's number and notation, such as `12/BC-UBND`.
+    subject: str | None  #: The subject of a document, or the description of a status.
+    status_code: str | None  #: For a status, its code, such as `03`.
+    lane: str  #: `express` for urgent documents and statuses, and otherwise `normal`.
+    #: `routed`, `offered` or `fetched`, or `confirmed` in the list of confirmed deliveries.
     state: str
-    sha256: str
-    size_bytes: int
-    routed_at: datetime
-    fetched_at: datetime | None
-    #: the sender's latest package before it with the same DocumentId
-    earlier_package_id: UUID | None
-    weak: str | None = None  #: the weakness of its signature, such as ``legacy-unsigned``
-    #: only on request, and only while the page has room for them
+    sha256: str  #: The SHA-256 digest of the content, in lower-case hexadecimal.
+    size_bytes: int  #: The size of the content in bytes.
+    routed_at: datetime  #: When the delivery was created or last released.
+    fetched_at: datetime | None  #: When the receiving system downloaded the package.
+    earlier_package_id: UUID | None  #: The sender's previous package with the same `DocumentId`.
+    #: The weakness of the package's signature, such as `legacy-unsigned`, or null.
+    weak: str | None = None
+    #: The attachment reports, if they were requested and the page has room for them.
     attachments: Sequence[AttachmentReport] | msgspec.UnsetType = msgspec.UNSET
 
 
 class Mailbox(ApiSchema, frozen=True):
     """A page of a system's pending deliveries, ordered by urgency and then by age."""
 
-    items: list[Item]
-    cursor: str  #: give it with the next question, to get what came since
-    more: bool  #: there is more at once
+    items: list[Item]  #: The deliveries of this page.
+    cursor: str  #: The `cursor` parameter that lists only later deliveries.
+    more: bool  #: Whether further deliveries are already waiting.
 
 
 class Delivery(ApiSchema, frozen=True):
     """The current state of one delivery."""
 
-    delivery_id: UUID
-    package_id: UUID
-    address: str
-    lane: str
-    state: str
-    sha256: str
-    size_bytes: int
-    routed_at: datetime
-    fetched_at: datetime | None
+    delivery_id: UUID  #: The ID of the delivery.
+    package_id: UUID  #: The ID of the package.
+    address: str  #: The recipient's code as the sender wrote it.
+    lane: str  #: `express` for urgent documents and statuses, and otherwise `normal`.
+    state: str  #: The transport state, such as `routed`, `fetched`, `confirmed` or `recalled`.
+    sha256: str  #: The SHA-256 digest of the content, in lower-case hexadecimal.
+    size_bytes: int  #: The size of the content in bytes.
+    routed_at: datetime  #: When the delivery was created or last released.
+    fetched_at: datetime | None  #: When the receiving system downloaded the package.
+    #: When the receiving system confirmed that it has stored the package.
     confirmed_at: datetime | None
-    ended_at: datetime | None
-    weak: str | None = None  #: the weakness of its package's signature, such as ``legacy-unsigned``
+    ended_at: datetime | None  #: When the delivery ended without a confirmation.
+    #: The weakness of the package's signature, such as `legacy-unsigned`, or null.
+    weak: str | None = None
 
 
 class Stepped(ApiSchema, frozen=True, omit_defaults=True):
@@ -227,29 +247,32 @@ class Stepped(ApiSchema, frozen=True, omit_defaults=True):
     If the request failed, ``refusal`` gives the reason.
     """
 
-    delivery_id: UUID
-    state: str | None = None
+    delivery_id: UUID  #: The ID of the delivery.
+    state: str | None = None  #: The new transport state, `confirmed` or `refused`.
+    #: When the receiving system confirmed that it has stored the package.
     confirmed_at: datetime | None = None
+    #: Why this delivery could not be confirmed, in a request for several.
     refusal: Fault | None = None
-    receipts: Steps | None = None  #: the first page of the delivery's receipts, on request
+    #: The first page of the delivery's receipts, if they were requested.
+    receipts: Steps | None = None
 
 
 class SteppedList(ApiSchema, frozen=True):
     """The results of confirming several deliveries, in request order."""
 
-    items: list[Stepped]
+    items: list[Stepped]  #: The result for each delivery.
 
 
 class Confirming(ApiSchema, frozen=True, forbid_unknown_fields=True):
     """A request to confirm that the given deliveries have been stored."""
 
-    delivery_ids: list[UUID]
+    delivery_ids: list[UUID]  #: The deliveries to confirm.
 
 
 class Refusing(ApiSchema, frozen=True, forbid_unknown_fields=True):
     """A request to refuse a delivery, with the reason."""
 
-    why: str
+    why: str  #: The reason, which the sender can read.
 
 
 def to_api_package(

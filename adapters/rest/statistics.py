@@ -28,10 +28,10 @@ CSV_MEDIA_TYPE: Final = "text/csv"
 class Statistics(ApiSchema, frozen=True):
     """Traffic statistics for a time range, counted in whole hours."""
 
-    since: datetime
-    until: datetime
-    counted_at: datetime
-    items: list[Row]
+    since: datetime  #: The start of the first hour.
+    until: datetime  #: The end of the last hour.
+    counted_at: datetime  #: When the figures were counted.
+    items: list[Row]  #: One row for each hour, message type, and office or level.
 
 
 async def get_statistics(call: RestRequest) -> ApiResponse:

@@ -18,37 +18,38 @@ from axis.trust.access.values import AccessScope
 class Text(ApiSchema, frozen=True):
     """A text in English and Vietnamese."""
 
-    en: str
-    vi: str
+    en: str  #: The text in English.
+    vi: str  #: The text in Vietnamese.
 
 
 class Type(ApiSchema, frozen=True):
     """One version of a message type."""
 
-    type: str
-    version: str
-    name: Text
-    about: Text
-    namespace: str
-    root: str  #: of the payload
-    read: dict[str, str]  #: where the axis finds what it needs
-    steps: dict[str, Text]
-    statuses: list[str]  #: that receivers may report
-    declared: bool  #: only who has said that it takes it gets it
+    type: str  #: The type's name in packages, such as `dossier`.
+    version: str  #: Its version.
+    name: Text  #: Its title.
+    about: Text  #: Its purpose.
+    namespace: str  #: The XML namespace of its payload.
+    root: str  #: The root element of its payload.
+    #: The paths in the payload from which the axis reads the sender, recipients and other values.
+    read: dict[str, str]
+    steps: dict[str, Text]  #: The titles of the steps that a message can state, by their names.
+    statuses: list[str]  #: The status codes that recipients may report.
+    declared: bool  #: Whether a system must subscribe to receive this type.
 
 
 class Types(ApiSchema, frozen=True):
     """The message types that the server supports."""
 
-    items: list[Type]
+    items: list[Type]  #: One item for each version of a type.
 
 
 class Taken(ApiSchema, frozen=True):
     """A system's declaration of whether it accepts a message type."""
 
-    type: str  #: with its version
-    takes: bool
-    changed: bool  #: false: it had said so before
+    type: str  #: The message type with its version, such as `dossier/1`.
+    takes: bool  #: Whether the system is now subscribed.
+    changed: bool  #: Whether this request has changed the subscription.
 
 
 async def list_message_types(call: RestRequest) -> ApiResponse:

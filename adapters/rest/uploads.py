@@ -37,8 +37,8 @@ class Part(ApiSchema, frozen=True):
     The system that uploaded it may refer to it in its packages.
     """
 
-    sha256: str
-    size_bytes: int
+    sha256: str  #: The SHA-256 digest of the content, in lower-case hexadecimal.
+    size_bytes: int  #: The size of the content in bytes.
 
 
 async def get_tus_options(call: RestRequest) -> ApiResponse:

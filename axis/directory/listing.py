@@ -37,19 +37,20 @@ class Entry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     The field names are part of the API.
     """
 
-    office_id: str
-    version: int  #: the directory version in which the office last changed
+    office_id: str  #: The office's permanent ID, which survives a change of its code.
+    version: int  #: The version of the directory in which the office last changed.
+    #: `planned`, `active`, `suspended` or `closed`. Remove a `withdrawn` office from your copy.
     state: str
-    code: str = ""
-    name: str = ""
-    level: str = ""
-    kind: str = ""
-    codes: list[str] = []  #: every code that was ever valid; documents to any of them are routed
-    parent: str | None = None  #: the code of the parent office
-    system: str | None = None
-    email: str = ""
-    phone: str = ""
-    address: str = ""
+    code: str = ""  #: The office's current code.
+    name: str = ""  #: Its current name.
+    level: str = ""  #: `central`, `provincial`, `district` or `commune`.
+    kind: str = ""  #: Its kind, such as `committee`, `ministry` or `department`.
+    codes: list[str] = []  #: All codes that it has had. Documents to any of them are routed.
+    parent: str | None = None  #: The code of its parent office.
+    system: str | None = None  #: The ID of the system that serves it.
+    email: str = ""  #: Its email address.
+    phone: str = ""  #: Its telephone number.
+    address: str = ""  #: Its postal address.
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -265,9 +265,9 @@ class GroupEntry(Struct, frozen=True, kw_only=True):
     The field names are part of the API.
     """
 
-    code: str  #: use it in place of an office code to address all members
-    name: str
-    member_count: int
+    code: str  #: The code that addresses all members, in place of an office's code.
+    name: str  #: The group's name.
+    member_count: int  #: The number of its members.
 
 
 class SuccessionStep(Struct, frozen=True, kw_only=True):

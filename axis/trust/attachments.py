@@ -44,19 +44,21 @@ _TRANSLATIONS: Final[Mapping[str, BilingualText]] = {
 class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
     """The signature check and malware screening results for one attachment."""
 
-    content_id: str
-    name: str | None
-    sha256: str
-    size_bytes: int | None
-    #: ``valid``, ``invalid``, ``unsigned``, ``indeterminate`` or ``pending``; null if not a PDF
+    content_id: str  #: The attachment's `ContentId` in the package.
+    name: str | None  #: The name as the sender wrote it.
+    sha256: str  #: The SHA-256 digest of the content, in lower-case hexadecimal.
+    size_bytes: int | None  #: The size of the content in bytes.
+    #: The result for the file's signatures: `valid`, `invalid`, `unsigned`, `indeterminate` or
+    #: `pending`. It is null if the file is no PDF file.
     status: str | None = None
-    reason: str | None = None  #: a code such as ``pdf.signature-destroyed``
-    signatures: tuple[PdfSignature, ...] = ()
-    unsigned_bytes: int = 0  #: bytes after the last signature
-    revocation_checked: bool = False
-    checked_at: datetime | None = None
-    finding: str | None = None  #: a code such as ``attachment.executable``
-    finding_detail: str | None = None
+    #: The code of the reason for the result, such as `pdf.signature-destroyed`.
+    reason: str | None = None
+    signatures: tuple[PdfSignature, ...] = ()  #: The result for each signature.
+    unsigned_bytes: int = 0  #: The number of bytes after the last signature.
+    revocation_checked: bool = False  #: Whether the certificates were checked for revocation.
+    checked_at: datetime | None = None  #: When the signatures were checked.
+    finding: str | None = None  #: The code of a screening warning, such as `attachment.executable`.
+    finding_detail: str | None = None  #: The details of that warning.
 
     @property
     def label(self) -> str:

@@ -58,8 +58,8 @@ class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
 class SignedStatement(msgspec.Struct, frozen=True, kw_only=True):
     """A trust statement with its signature."""
 
-    statement: str  #: JSON text
-    note: str  #: a signed note with the nonce and the SHA-256 of the statement
+    statement: str  #: The statement as JSON text.
+    note: str  #: A signed note with the nonce and the SHA-256 digest of the statement.
 
 
 def sign_statement(statement: TrustStatement, signer: NoteSigner, *, nonce: str) -> SignedStatement:

@@ -113,18 +113,18 @@ class PdfFacts(msgspec.Struct, frozen=True, kw_only=True):
 class PdfSignature(msgspec.Struct, frozen=True, kw_only=True):
     """The validation result for one signature in a PDF file."""
 
-    status: str  #: ``valid``, ``invalid`` or ``indeterminate``
-    reason: str  #: a code such as ``pdf.signature-broken``
-    intact: bool  #: the signature matches the bytes that it covers
-    signer: str | None = None  #: the common name in the certificate
-    organization: str | None = None
-    issuer: str | None = None  #: the certification authority
-    office_seal: bool = False  #: the certificate belongs to an organization, not to a person
-    office: str | None = None  #: code of the office for which the certificate is registered
-    time: datetime | None = None  #: the time of signing, at which the certificate was validated
-    time_source: str | None = None  #: ``timestamp``, or ``signer`` if only the signer states it
-    weak: bool = False  #: the certificate path depends on SHA-1
-    certificate_sha256: str | None = None
+    status: str  #: `valid`, `invalid` or `indeterminate`.
+    reason: str  #: The code of the reason for the result, such as `pdf.signature-broken`.
+    intact: bool  #: The signature matches the bytes that it covers.
+    signer: str | None = None  #: The common name in the certificate.
+    organization: str | None = None  #: The organisation in the certificate.
+    issuer: str | None = None  #: The certification authority.
+    office_seal: bool = False  #: The certificate belongs to an organisation, not to a person.
+    office: str | None = None  #: The code of the office for which the certificate is registered.
+    time: datetime | None = None  #: The time of signing, at which the certificate was validated.
+    time_source: str | None = None  #: `timestamp`, or `signer` if only the signer states the time.
+    weak: bool = False  #: The certificate path depends on SHA-1.
+    certificate_sha256: str | None = None  #: The SHA-256 fingerprint of the certificate.
 
 
 class SignatureReport(msgspec.Struct, frozen=True, kw_only=True):

@@ -48,18 +48,18 @@ class StatisticsGrouping(StrEnum):
 class Row:
     """One row of the statistics feed, with the columns defined in docs/reference/statistics.md."""
 
-    hour: str  #: start of the hour, in UTC
-    level: str  #: central, provincial, commune; empty where the office is not known
-    office: str  #: office code; empty when grouped by level
-    name: str
-    type: str  #: message type; empty where the package could not be read
-    sent: int
-    refused: int
-    came: int
-    express: int
-    confirmed: int
-    ended: int
-    waiting: int
+    hour: str  #: The start of the hour, in UTC.
+    level: str  #: `central`, `provincial` or `commune`. It is empty for an unknown office.
+    office: str  #: The office's code. It is empty if the rows are grouped by level.
+    name: str  #: The office's name at that time.
+    type: str  #: The message type. It is empty for unreadable packages.
+    sent: int  #: The accepted packages from the office.
+    refused: int  #: The refused packages from the office.
+    came: int  #: The new deliveries to the office.
+    express: int  #: The urgent documents and statuses in `came`.
+    confirmed: int  #: The deliveries in `came` that have since been confirmed.
+    ended: int  #: Those that have since expired, or been refused, recalled or redirected.
+    waiting: int  #: Those that are still pending.
 
 
 _COUNT_FIELDS: Final = ("sent", "refused", "came", "express", "confirmed", "ended", "waiting")
