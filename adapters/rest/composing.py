@@ -16,7 +16,7 @@ from adapters.rest.operation import ApiContent, ApiOperation
 from axis.envelope.base64 import decode_base64_chunks
 from axis.envelope.composing import FileToAttach, compose_package
 from axis.envelope.errors import NotBase64Error
-from axis.envelope.form import PackageForm, check_characters, parse_form
+from axis.envelope.form import PackageForm, check_characters, list_missing_keys, parse_form
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
 from axis.formats.form_text import Repair
@@ -34,16 +34,17 @@ _DATA_URL_PREFIX: Final = re.compile(r"\Adata:[^,]{0,200};base64,")
 class FileToCompose(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """An attachment with its content, or with its digest if it is uploaded separately."""
 
-    name: Annotated[str, msgspec.Meta(min_length=1)]
-    content: bytes | None = None  #: in Base64
+    name: Annotated[str, msgspec.Meta(min_length=1)]  #: The file name with its extension.
+    content: bytes | None = None  #: The file in Base64. Give either this or `sha256`.
+    #: The hexadecimal SHA-256 digest of a file that you have uploaded separately.
     sha256: str | None = None
 
 
 class Composing(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The fields and attachments of a new package."""
 
-    form: PackageForm
-    attachments: list[FileToCompose] = []
+    form: PackageForm  #: The fields of the package.
+    attachments: list[FileToCompose] = []  #: The files. A status has none.
 
 
 class _RawFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -83,11 +84,28 @@ def _compose(
     code = form.sender if isinstance(form.sender, str) else form.sender.organ_id
     sender = call.installation.offices.current().directory.find(code, call.now)
     limits = PackageLimits(package_bytes=call.installation.settings.limits.package_bytes)
-    body = compose_package(
-        form, files, limits, now=call.now, sender_name=sender.name if sender else None
-    )
+    missing = list_missing_keys(form)
+    try:
+        if "sender" in missing:
+            raise AxisError("envelope.form-invalid", problem="form.incomplete")
+        body = compose_package(
+            form, files, limits, now=call.now, sender_name=sender.name if sender else None
+        )
+    except AxisError as error:
+        if missing and error.facts.get("problem") in ("form.incomplete", "form.field"):
+            _name_missing_fields(error, missing)
+        raise
     (package := TemporaryContent()).append([body])
     return package
+
+
+def _name_missing_fields(error: AxisError, keys: list[str]) -> None:
+    """Make an error list the form's missing keys as JSON fields. It keeps its code."""
+    error.facts |= {
+        "problem": "form.incomplete-json",
+        "key": ", ".join(f"form.{key}" for key in keys),
+    }
+    error.place = None
 
 
 def _decode_request(text: bytes, repairs: list[Repair]) -> tuple[PackageForm, list[FileToAttach]]:
@@ -114,7 +132,15 @@ def _decode_request(text: bytes, repairs: list[Repair]) -> tuple[PackageForm, li
     if not fields.startswith("{"):
         raise AxisError("http.parameter", name="form", reason="the JSON value must be an object")
     files = [_decode_file(f"attachments[{n}]", f) for n, f in enumerate(request.attachments or ())]
-    form = parse_form(fields, {}, source="form", is_file=False, repairs=repairs)
+    try:
+        # With a default, a missing sender is reported together with the other missing fields.
+        form = parse_form(
+            fields, {}, source="form", defaults={"sender": ""}, is_file=False, repairs=repairs
+        )
+    except AxisError as error:
+        if error.facts.get("problem") == "form.missing-key":
+            _name_missing_fields(error, [str(error.facts["key"])])
+        raise
     if form.type == "status" and form.recipients:
         raise AxisError(
             "http.parameter", name="recipients", reason="a status goes to about.organ_id"
@@ -151,18 +177,8 @@ OPERATIONS: Final = (
         handler=compose,
         scope=AccessScope.SEND,
         body=ApiContent(
-            meaning="The keys of `axis envelope new --form`, and the attachments",
+            meaning="The fields of the package, and its attachments",
             shape=Composing,
-            example={
-                "form": {
-                    "sender": "000.00.00.G22",
-                    "recipients": ["000.00.00.H41"],
-                    "number": "7816/VPCP-TTĐT",
-                    "subject": "V/v kết nối",
-                    "signer": "Nguyễn Văn A",
-                },
-                "attachments": [{"name": "a.txt", "content": "VsSDbiBi4bqjbg=="}],
-            },
         ),
         answers={
             200: ApiContent(

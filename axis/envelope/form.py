@@ -58,6 +58,15 @@ _BUSINESS_TYPES: Final = {
     "update": BusinessType.UPDATE,
     "replace": BusinessType.REPLACE,
 }
+_DOCUMENT_KEYS: Final = ("recipients", "number", "subject", "signer")
+#: The keys that each type of form requires, apart from ``sender``.
+REQUIRED_KEYS: Final = {
+    "new": _DOCUMENT_KEYS,
+    "recall": (*_DOCUMENT_KEYS, "reason", "about"),
+    "update": (*_DOCUMENT_KEYS, "reason", "about"),
+    "replace": (*_DOCUMENT_KEYS, "reason", "replaces"),
+    "status": ("status_code", "about"),
+}
 #: The default reason for a new document, as in the standard's samples.
 _NEW_DOCUMENT_REASON: Final = "Văn bản điện tử mới"
 #: A document may be dated ahead, but a later date than these is a mistyped year.
@@ -76,79 +85,95 @@ class _FormSection(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
 class OfficeForm(_FormSection, frozen=True):
     """An office in a package form, with its code and optional details."""
 
-    organ_id: str
-    organization_in_charge: str | None = None
-    organ_name: str | None = None
-    organ_add: str | None = None
-    email: str | None = None
-    telephone: str | None = None
-    fax: str | None = None
-    website: str | None = None
+    organ_id: str  #: The office's code.
+    organization_in_charge: str | None = None  #: The name of its parent office.
+    organ_name: str | None = None  #: Its name.
+    organ_add: str | None = None  #: Its postal address.
+    email: str | None = None  #: Its email address.
+    telephone: str | None = None  #: Its telephone number.
+    fax: str | None = None  #: Its fax number.
+    website: str | None = None  #: Its website.
 
 
 class DocumentReferenceForm(_FormSection, frozen=True):
     """A reference to an earlier document that the package responds to or concerns."""
 
+    #: The code of the office that issued the document. A status requires it, and goes to this
+    #: office, so in status 13 it is the document's recipient.
     organ_id: str | None = None
+    #: The document's number and notation. Give this or `document_id`, or both.
     code: str | None = None
-    promulgation_date: str | None = None
-    document_id: str | None = None
+    promulgation_date: str | None = None  #: Its date of issue.
+    document_id: str | None = None  #: Its `DocumentId`, or in a status, its package's ID.
 
 
 class ReplacementForm(_FormSection, frozen=True):
     """The form section that names a replaced document and the affected offices."""
 
-    document_id: str
+    document_id: str  #: The `DocumentId` of the replaced document.
+    #: The offices for which it is replaced. By default, all its recipients.
     organ_ids: list[str] = []
 
 
 class StaffForm(_FormSection, frozen=True):
     """The contact details of the official who sends the package."""
 
-    department: str | None = None
-    staff: str | None = None
-    mobile: str | None = None
-    email: str | None = None
+    department: str | None = None  #: The official's department.
+    staff: str | None = None  #: The official's name.
+    mobile: str | None = None  #: The official's mobile number.
+    email: str | None = None  #: The official's email address.
 
 
 class PackageForm(_FormSection, frozen=True):
     """A form that describes the content of a new package.
 
-    An office is given as a code, or as a table with ``organ_id``.
+    An office is given as a code, or as an object with ``organ_id``.
     """
 
-    sender: OfficeForm | str
+    sender: OfficeForm | str  #: The sending office. It is always required.
+    #: The kind of package. A form with `status_code` is a status.
     type: Literal["new", "recall", "update", "replace", "status"] = "new"
+    #: The receiving offices or groups. Required except in a status, which must have none.
     recipients: list[OfficeForm | str] = []
+    #: The document's number, alone or with its notation, such as `12/BC-UBND`. Required except in a
+    #: status.
     number: str | None = None
-    notation: str | None = None
-    subject: str | None = None
+    notation: str | None = None  #: The notation, such as `BC-UBND`. Required if `number` lacks it.
+    subject: str | None = None  #: The subject (trích yếu). Required except in a status.
+    #: The full name of the person who signed. Required except in a status.
     signer: str | None = None
+    #: The `DocumentId`. By default, it consists of the sender, the date and the number.
     document_id: str | None = None
-    date: str | None = None
-    place: str | None = None
-    document_type: int | None = None  #: by default, the code of ``type_name``
-    type_name: str | None = None  #: by default, the type that the notation states
+    date: str | None = None  #: The date of issue, such as `2027-01-15`. By default, it is today.
+    place: str | None = None  #: The place of issue.
+    #: The code of the document type. By default, it follows from `type_name`.
+    document_type: int | None = None
+    #: The document type, such as `Báo cáo`. By default, it follows from the notation.
+    type_name: str | None = None
+    #: The authority under which the person signed, such as `KT. Chủ tịch`.
     competence: str | None = None
-    position: str | None = None
-    content: str | None = None
-    due_date: str | None = None
+    position: str | None = None  #: The position of the person who signed.
+    content: str | None = None  #: A summary of the content.
+    due_date: str | None = None  #: The date by which recipients must reply.
+    #: The urgency: 0 normal (the default), 1 urgent, 2 very urgent, 3 express, 4 timed express.
     priority: int | Literal["thường", "khẩn", "thượng khẩn", "hỏa tốc", "hỏa tốc hẹn giờ"] = 0
-    sphere: str | None = None
-    pages: int | None = None
-    copies: int | None = None
-    appendixes: list[str] = []
-    steering_type: int | None = None
-    to_places: list[str] = []
+    sphere: str | None = None  #: The scope of circulation.
+    pages: int | None = None  #: The number of pages.
+    copies: int | None = None  #: The number of issued copies.
+    appendixes: list[str] = []  #: The titles of the appendices.
+    steering_type: int | None = None  #: The kind of directive, from 0 (none) to 3.
+    to_places: list[str] = []  #: The distribution list as printed. It does not affect routing.
+    #: The documents that this package answers or changes. A status needs exactly one, and a recall
+    #: or update at least one.
     about: list[DocumentReferenceForm] = []
-    reason: str | None = None
-    added: list[str] = []
-    removed: list[str] = []
-    replaces: list[ReplacementForm] = []
-    paper: bool | None = None
-    status_code: str | None = None
-    description: str | None = None
-    staff: StaffForm | None = None
+    reason: str | None = None  #: The reason. Required in a recall, update or replacement.
+    added: list[str] = []  #: In an update, the codes of further recipients.
+    removed: list[str] = []  #: In an update, the codes of the recipients to remove.
+    replaces: list[ReplacementForm] = []  #: The replaced documents. Required in a replacement.
+    paper: bool | None = None  #: Whether a paper copy is also sent.
+    status_code: str | None = None  #: `01` to `06`, `13`, `15` or `16`. Required in a status.
+    description: str | None = None  #: In a status, a comment, such as the reason for `02` or `16`.
+    staff: StaffForm | None = None  #: The official who sends the package.
 
 
 #: Keys whose values are office codes. One string may contain several codes.
@@ -287,6 +312,19 @@ def _build_form_error(problem: str, **facts: Fact) -> EnvelopeError:
     return EnvelopeError("envelope.form-invalid", place=None, problem=problem, **facts)
 
 
+def list_missing_keys(form: PackageForm) -> list[str]:
+    """Return the keys that a form's type requires, and that are absent or blank."""
+    values = {key: getattr(form, key) for key in ("sender", *REQUIRED_KEYS[form.type])}
+    if form.number and form.type != "status":
+        values["notation"] = form.notation
+    if form.about and "about" in values:
+        named = (each.document_id or each.code for each in form.about)
+        values["about[0].document_id"] = next(filter(None, named), None)
+        if form.type == "status":
+            values["about[0].organ_id"] = form.about[0].organ_id
+    return [key for key, value in values.items() if not value or str(value).isspace()]
+
+
 def compose_envelope(
     form: PackageForm,
     files: Sequence[tuple[str, str | None, bytes]],
@@ -342,7 +380,7 @@ def _build_document_envelope(
     issued = _parse_form_date(form.date, "date") or format_edxml_date(today)
     named = form.document_id or compose_document_id(sender.organ_id, issued.date or today, code)
     if not form.recipients:
-        raise _build_missing_key_error("recipients")
+        raise _build_missing_keys_error(form)
     return DocumentEnvelope(
         sender=sender,
         recipients=tuple(map(_build_organization, form.recipients)),
@@ -417,7 +455,7 @@ def _build_status_envelope(
             "form.value", key="status_code", got=written, expected=expected
         ) from error
     if not form.about:
-        raise _build_missing_key_error("about")
+        raise _build_missing_keys_error(form)
     if len(form.about) > 1:
         raise _build_form_error("form.value", key="about", got=len(form.about), expected=1)
     return StatusEnvelope(
@@ -488,9 +526,9 @@ def _check_dates(form: PackageForm, today: date) -> None:
 def _require_value(form: PackageForm, key: str) -> str:
     value: str | None = getattr(form, key)
     if not value or value.isspace():
-        raise _build_missing_key_error(key)
+        raise _build_missing_keys_error(form)
     return value
 
 
-def _build_missing_key_error(key: str) -> EnvelopeError:
-    return _build_form_error("form.incomplete", key=key)
+def _build_missing_keys_error(form: PackageForm) -> EnvelopeError:
+    return _build_form_error("form.incomplete", key=", ".join(list_missing_keys(form)))
