@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import Any, Final
 
 from adapters.gateway.refusals import PROBLEM_MEDIA_TYPE
+from adapters.rest.components import build_components
 from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
 from adapters.rest.schemas import Problem
 from axis import __version__
-from axis.formats.json_schema import build_schemas
 
 _PATH_PARAMETER_PATTERN: Final = re.compile(r"\{(\w+)(?::path)?\}")
-_SCHEMA_REF_TEMPLATE: Final = "#/components/schemas/{name}"
 _UUID_PARAMETERS: Final = {"package_id", "delivery_id", "entry_id", "upload_id"}
 _DEPRECATION_HEADERS: Final = {
     "Deprecation": "Date on which the operation was deprecated (RFC 9745)",
@@ -35,15 +36,21 @@ _TAG_DESCRIPTIONS: Final = {
 def build_openapi_document(operations: Iterable[ApiOperation], prefix: str = "") -> dict[str, Any]:
     """Build the OpenAPI document for the given operations and public path prefix."""
     table = list(operations)
-    shapes = _collect_schema_types(table)
-    schemas, components = build_schemas(shapes, _SCHEMA_REF_TEMPLATE)
-    schema_of = dict(zip(map(id, shapes), schemas, strict=True))
+    requests = [each.body.shape for each in table if each.body]
+    responses = [content.shape for each in table for content in each.answers.values()]
+    schema_of, components = build_components(
+        filter(None, requests), [Problem, *filter(None, responses)]
+    )
+    examples = json.loads(Path(__file__).with_name("examples.json").read_bytes())
     paths: dict[str, Any] = {}
     for operation in table:
         path = _PATH_PARAMETER_PATTERN.sub(r"{\1}", operation.path)
-        paths.setdefault(path, {})[operation.method.lower()] = _describe_operation(
-            operation, schema_of
-        )
+        described = _describe_operation(operation, schema_of)
+        paths.setdefault(path, {})[operation.method.lower()] = described
+        for part, values in examples.get(operation.name, {}).items():
+            body = described["responses"].get(part) or described["requestBody"]
+            for media in body["content"].values():
+                media["examples"] = {name: {"value": value} for name, value in values.items()}
     return {
         "openapi": "3.1.0",
         "info": {
@@ -59,29 +66,24 @@ def build_openapi_document(operations: Iterable[ApiOperation], prefix: str = "")
             "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
         },
         "servers": [{"url": f"{prefix}/v1"}],
-        "security": [{"bearer": []}, {"certificate": []}],
+        # Generators report an error for each operation that offers the scheme "certificate".
+        "security": [{"bearer": []}],
         "tags": [{"name": name, "description": text} for name, text in _TAG_DESCRIPTIONS.items()],
         "paths": paths,
         "components": {
             "schemas": components,
             "securitySchemes": {
                 "bearer": {"type": "http", "scheme": "bearer", "bearerFormat": "axt_…"},
-                "certificate": {"type": "mutualTLS"},
+                "certificate": {
+                    "type": "mutualTLS",
+                    "description": "A client certificate can replace the token.",
+                },
             },
         },
     }
 
 
-def _collect_schema_types(table: Iterable[ApiOperation]) -> list[Any]:
-    found: dict[int, Any] = {id(Problem): Problem}
-    for operation in table:
-        for content in (*operation.answers.values(), operation.body):
-            if content is not None and content.shape is not None:
-                found[id(content.shape)] = content.shape
-    return list(found.values())
-
-
-def _describe_operation(operation: ApiOperation, schema_of: Mapping[int, Any]) -> dict[str, Any]:
+def _describe_operation(operation: ApiOperation, schema_of: Mapping[Any, Any]) -> dict[str, Any]:
     described: dict[str, Any] = {
         "operationId": operation.name,
         "tags": [operation.group],
@@ -143,7 +145,7 @@ def _describe_parameter(parameter: ApiParameter, where: str) -> dict[str, Any]:
 
 
 def _describe_content(
-    content: ApiContent, schema_of: Mapping[int, Any], *, going: bool = False
+    content: ApiContent, schema_of: Mapping[Any, Any], *, going: bool = False
 ) -> dict[str, Any]:
     described: dict[str, Any] = {"description": content.meaning}
     headers = {**content.headers, **(_DEPRECATION_HEADERS if going else {})}
@@ -153,17 +155,18 @@ def _describe_content(
             for name, meaning in headers.items()
         }
     if content.media:
-        media: dict[str, Any] = {}
-        if content.shape is not None:
-            media["schema"] = schema_of[id(content.shape)]
+        # Generators treat a body without a schema as absent.
+        is_text = content.media[0].startswith("text/")
+        plain = {"type": "string"} if is_text else {"type": "string", "format": "binary"}
+        media: dict[str, Any] = {"schema": schema_of.get(content.shape, plain)}
         if content.example is not None:
             media["example"] = content.example
         described["content"] = dict.fromkeys(content.media, media)
     return described
 
 
-def _describe_error_response(schema_of: Mapping[int, Any]) -> dict[str, Any]:
+def _describe_error_response(schema_of: Mapping[Any, Any]) -> dict[str, Any]:
     return {
         "description": "Refused",
-        "content": {PROBLEM_MEDIA_TYPE: {"schema": schema_of[id(Problem)]}},
+        "content": {PROBLEM_MEDIA_TYPE: {"schema": schema_of[Problem]}},
     }

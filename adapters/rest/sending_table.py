@@ -24,20 +24,6 @@ from adapters.rest.sending import (
 from axis.trust.access.values import AccessScope
 
 _PATH_EXAMPLE: Final = {"package_id": "5d0c4f5e-0f0a-5d0e-9a44-1c7d0b5e2f10"}
-_PACKAGE_EXAMPLE: Final = {
-    "package_id": _PATH_EXAMPLE["package_id"],
-    "state": "accepted",
-    "sha256": "9f2c" + "0" * 60,
-    "size_bytes": 31044,
-    "links": {"self": f"/v1/packages/{_PATH_EXAMPLE['package_id']}"},
-    "received_at": "2026-03-02T01:00:00.120Z",
-    "decided_at": "2026-03-02T01:00:00.190Z",
-    "kind": "document",
-    "document_id": "000.00.00.G22,2015/09/30,7816/VPCP-TTĐT",
-    "sign": "7816/VPCP-TTĐT",
-    "recipient_count": 1,
-    "recipient_states": {"routed": 1},
-}
 
 
 def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOperation, ...]:
@@ -107,13 +93,11 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
                 201: ApiContent(
                     meaning="Accepted",
                     shape=Package,
-                    example=_PACKAGE_EXAMPLE,
                     headers={"Location": "URL for tracking the package"},
                 ),
                 202: ApiContent(
                     meaning="The package was received and is waiting for validation",
                     shape=Package,
-                    example={**_PACKAGE_EXAMPLE, "state": "waiting"},
                     headers={"Location": "URL to poll for the validation result"},
                 ),
                 422: ApiContent(
@@ -163,9 +147,7 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
                     default=0,
                 ),
             ),
-            answers={
-                200: ApiContent(meaning="The package", shape=Package, example=_PACKAGE_EXAMPLE)
-            },
+            answers={200: ApiContent(meaning="The package", shape=Package)},
         ),
         ApiOperation(
             method="GET",

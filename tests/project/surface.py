@@ -90,8 +90,10 @@ def describe_asyncapi(document: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _describe_schemas(document: Mapping[str, Any], api: str) -> Iterator[str]:
-    for name, schema in document["components"]["schemas"].items():
-        yield from (f"{api} field {name}.{field}" for field in schema.get("properties", ()))
+    schemas = document["components"]["schemas"]
+    for name, schema in schemas.items():
+        target = schemas[schema.get("$ref", name).rpartition("/")[2]]
+        yield from (f"{api} field {name}.{field}" for field in target.get("properties", ()))
 
 
 def describe_json(command: str, output: str) -> Iterator[str]:

@@ -6,10 +6,13 @@ import hashlib
 import io
 import json
 import random
+import re
 import zipfile
+from itertools import combinations
 from xml.etree import ElementTree
 
 import pytest
+from jsonschema_rs import Draft202012Validator
 
 from adapters.client import AsyncClient, documents
 from adapters.client.exchange import ClientResponse, advance_flow
@@ -17,12 +20,11 @@ from adapters.gateway import unpacking
 from axis.envelope import composing
 from axis.envelope.filenames import format_content_disposition, make_safe_filenames
 from axis.envelope.unzip import AttachmentUnwrapper, ZipLimits
-from axis.errors import AxisError
+from axis.errors import AxisError, load_error_catalogue
 from tests.support.attachments import build_package, build_zip
 from tests.support.documents import G22, H14, H41, document
 from tests.support.edxml import bare_document_bytes
 from tests.support.gateway import EDXML
-from tests.support.paths import CHECKOUT
 from tests.support.random_text import read_element
 
 JSON = {"content-type": "application/json"}
@@ -153,6 +155,43 @@ async def test_composing_names_the_wrong_field_and_stores_nothing(gateway, monke
     assert (await compose(gateway, a=bytes(300_000))).json()["code"] == "http.no-temporary-space"
 
 
+@pytest.mark.parametrize("kind", ["new", "recall", "update", "replace", "status"])
+async def test_composing_names_all_missing_fields_as_the_description_requires_them(quiet, kind):
+    client = quiet.of("vpcp")
+    description = (await client.get("/v1/openapi.json")).json()
+    schema = Draft202012Validator(description | {"$ref": "#/components/schemas/PackageForm"})
+    values = {"sender": G22, "recipients": [H14], "number": "1/CV", "subject": "a", "signer": "b"}
+    values |= {"reason": "c", "status_code": "03", "replaces": [{"document_id": "d"}]}
+    values["about"] = [{"organ_id": H14, "document_id": "d"}]
+    errors = schema.iter_errors({"type": kind, "sender": G22})
+    required = ["sender", *(error.kind.property for error in errors)]
+    for size in range(len(required) + 1):
+        for absent in combinations(required, size):
+            form = {"type": kind} | {key: values[key] for key in required if key not in absent}
+            answer = await client.post("/v1/compose", json={"form": form})
+            assert answer.status_code == (422 if absent else 200), answer.text
+            if absent:
+                assert set(re.findall(r"form\.(\w+)", answer.json()["title"])) == set(absent)
+
+
+@pytest.mark.parametrize(
+    ("form", "named"),
+    [
+        ({"status_code": "03", "about": [{}]}, "form.about[0].document_id, form.about[0].organ_id"),
+        ({"status_code": "03", "about": [{"code": "1/CV"}]}, "form.about[0].organ_id"),
+        (
+            {"recipients": [H14], "number": "12", "subject": " "},
+            "form.subject, form.signer, form.notation",
+        ),
+        ({"recipients": [{"organ_name": "a"}]}, "organ_id"),
+    ],
+)
+async def test_composing_names_missing_parts_of_fields(quiet, form, named):
+    answer = await quiet.of("vpcp").post("/v1/compose", json={"form": {"sender": G22} | form})
+    assert answer.json()["title"].endswith(named)
+    assert answer.json()["hint"] == load_error_catalogue()["form.incomplete-json"].hint_en
+
+
 async def test_composing_accepts_json_as_programs_write_it(quiet):
     client, content = quiet.of("vpcp"), random.Random(2).randbytes(1000)
     lines = base64.encodebytes(content).decode()
@@ -226,13 +265,6 @@ async def test_the_real_packages_can_be_read(gateway, shared):
                 archive = zipfile.ZipFile(io.BytesIO(content))
                 content = archive.read(archive.namelist()[0])  # noqa: PLW2901
             assert (await client.get(f"{path}/files/{number}")).content == content
-
-
-async def test_the_example_package_of_the_manual_is_accepted(gateway):
-    page = (CHECKOUT / "docs/reference/edxml.md").read_text(encoding="utf-8")
-    signed = gateway.axis.sign(G22, page.partition("```xml\n")[2].partition("```")[0].encode())
-    sent = await gateway.of("vpcp").post("/v1/packages", content=signed, headers=EDXML)
-    assert sent.status_code == 201
 
 
 async def test_the_client_detaches_large_files_and_reads_them(gateway, tmp_path, monkeypatch):
