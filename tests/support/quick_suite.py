@@ -83,6 +83,7 @@ DEMANDING = (
     "operations/setup/test_answers.py::test_a_certificate_that_clients",
     "operations/setup/test_answers.py::test_a_chain_is_reordered",
     "project/test_release_stages.py",
+    "project/test_vectors.py::test_xmlsec1",
     "services/accounts/test_os_account.py",
     "services/attachments/inspection/test_scanner.py",
     "services/audit/test_evidence.py",
