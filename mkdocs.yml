@@ -76,7 +76,6 @@ nav:
       - project/dotnet.md
       - project/examples.md
       - integrate/rest.md
-      - integrate/signing.md
       - integrate/amqp.md
       - integrate/webhook.md
       - integrate/portal.md
@@ -170,6 +169,7 @@ nav:
       - vi/su-kien-thuong-gap.md
       - vi/sao-luu.md
       - vi/nang-cap.md
+      - vi/nha-cung-cap.md
       - vi/kiem-toan.md
       - vi/lenh.md
       - vi/ma-loi.md
