@@ -82,9 +82,10 @@ def run(line: str) -> Result:
 
 
 def test_what_the_pages_say_to_operators_can_be_typed_as_it_stands(office: Path) -> None:
-    for name in ("rest", "vxp", "webhook", "peer", "amqp"):
+    guides = [f"integrate/{name}.md" for name in ("vxp", "webhook", "peer", "amqp")]
+    for name in ("reference/rest.md", *guides):
         digits = ""
-        for line in lines(CHECKOUT / "docs" / "integrate" / f"{name}.md"):
+        for line in lines(CHECKOUT / "docs" / name):
             if line.startswith(SERVERS):
                 continue
             typed = line.replace(" G22", " 000.00.00.G22").replace("9c41e2", digits)
