@@ -156,8 +156,9 @@ def _describe_content(
         }
     if content.media:
         # Generators treat a body without a schema as absent.
-        is_text = content.media[0].startswith("text/")
-        plain = {"type": "string"} if is_text else {"type": "string", "format": "binary"}
+        plain = {"type": "object" if content.media[0] == "application/json" else "string"}
+        if not content.media[0].startswith(("text/", "application/json")):
+            plain["format"] = "binary"
         media: dict[str, Any] = {"schema": schema_of.get(content.shape, plain)}
         if content.example is not None:
             media["example"] = content.example
