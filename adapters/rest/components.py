@@ -102,7 +102,8 @@ def _find_classes(types: Iterable[Any]) -> dict[Any, Any]:
 
 def _has_value(field: msgspec.inspect.Field) -> bool:
     """Return whether a field cannot be ``UNSET``."""
-    return field.required or not field.default is field.default_factory is msgspec.NODEFAULT
+    defaults = field.default, field.default_factory
+    return field.required or any(each is not msgspec.NODEFAULT for each in defaults)
 
 
 def _rename(schemas: object) -> Any:

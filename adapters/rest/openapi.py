@@ -15,6 +15,7 @@ from adapters.rest.schemas import Problem
 from axis import __version__
 
 _PATH_PARAMETER_PATTERN: Final = re.compile(r"\{(\w+)(?::path)?\}")
+_PLAIN_SCHEMAS: Final = {"application/json": {"type": "object"}, "text/plain": {"type": "string"}}
 _UUID_PARAMETERS: Final = {"package_id", "delivery_id", "entry_id", "upload_id"}
 _DEPRECATION_HEADERS: Final = {
     "Deprecation": "Date on which the operation was deprecated (RFC 9745)",
@@ -156,9 +157,7 @@ def _describe_content(
         }
     if content.media:
         # Generators treat a body without a schema as absent.
-        plain = {"type": "object" if content.media[0] == "application/json" else "string"}
-        if not content.media[0].startswith(("text/", "application/json")):
-            plain["format"] = "binary"
+        plain = _PLAIN_SCHEMAS.get(content.media[0], {"type": "string", "format": "binary"})
         media: dict[str, Any] = {"schema": schema_of.get(content.shape, plain)}
         if content.example is not None:
             media["example"] = content.example

@@ -2,7 +2,6 @@
 
 import re
 import runpy
-import time
 
 import httpx
 import pytest
@@ -10,6 +9,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from jsonschema_rs import Draft202012Validator
 
+from tests.support.mailbox import wait_for
 from tests.support.paths import CHECKOUT
 from tests.support.specification import PAGE, read_exchanges, sign
 from tests.system.manual.test_readme import Checkout
@@ -61,11 +61,13 @@ class Connector:
             keys = self.keys[exchange.form["form"]["sender"]]
             self.files[exchange.file] = sign(package, *keys, is_canonical=not uses_forms)
         path, body = exchange.path.format_map(self.ids), self.files.get(exchange.file)
-        while True:
+
+        def request_until_final():
             got = self.http.request(exchange.method, path, headers=exchange.headers, content=body)
-            if got.status_code != 202 and '"receipt":null' not in got.text:
-                break
-            time.sleep(0.1)
+            is_pending = got.status_code == 202 or '"receipt":null' in got.text
+            return None if is_pending else got
+
+        got = wait_for(request_until_final)
         assert got.status_code == exchange.status, got.text
         if isinstance(exchange.response, str):
             assert got.content == self.files[exchange.response]
