@@ -67,8 +67,7 @@ def build_openapi_document(operations: Iterable[ApiOperation], prefix: str = "")
             "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
         },
         "servers": [{"url": f"{prefix}/v1"}],
-        # Generators report an error for each operation that offers the scheme "certificate".
-        "security": [{"bearer": []}],
+        "security": [{"bearer": []}, {"certificate": []}],
         "tags": [{"name": name, "description": text} for name, text in _TAG_DESCRIPTIONS.items()],
         "paths": paths,
         "components": {
