@@ -1,12 +1,13 @@
 """Keep the module paths and names of earlier releases working, with a deprecation warning.
 
-``_moved.toml`` lists them. It is read only when a module or an attribute is not found.
+``_moved.toml`` lists them. It is read only when a module or an attribute is not found. Its lines
+form chains, so a move needs one new line, and no change to those that lead to the module.
 """
 
 from __future__ import annotations
 
 import importlib
-import importlib.util
+import os
 import sys
 import warnings
 from collections.abc import Sequence
@@ -35,12 +36,33 @@ def load_alias_table() -> dict[str, dict[str, Any]]:
     return tomllib.loads(Path(__file__).with_name("_moved.toml").read_text(encoding="utf-8"))
 
 
-def _find_current_path(name: str) -> str | None:
+def find_current_path(name: str) -> str:
+    """Return the path that a module has now, however often it has been moved."""
     moved: dict[str, str] = load_alias_table()["modules"]
     former = name
     while former not in moved and "." in former:
         former = former.rpartition(".")[0]
-    return moved[former] + name.removeprefix(former) if former in moved else None
+    current = moved[former] + name.removeprefix(former) if former in moved else name
+    # A module may have moved into a package that has taken over a former path.
+    return current if current == name or _exists(current) else find_current_path(current)
+
+
+def _exists(name: str) -> bool:
+    """Return whether a module has this path, without importing anything below its top package."""
+    top, *parts = name.split(".")
+    folders = importlib.import_module(top).__path__
+    paths = (os.path.join(folder, *parts) for folder in folders)  # noqa: PTH118
+    return any(os.path.isfile(path + end) for path in paths for end in (".py", "/__init__.py"))  # noqa: PTH113
+
+
+@cache
+def _index_by_current_path(section: str, top: str) -> dict[str, dict[str, str]]:
+    """Return a package's part of a section by current path. Its lines keep their former paths."""
+    index: dict[str, dict[str, str]] = {}
+    for path, names in load_alias_table()[section].items():
+        if path.partition(".")[0] == top:
+            index.setdefault(path if _exists(path) else find_current_path(path), {}).update(names)
+    return index
 
 
 def _get_former_attribute(module: ModuleType, name: str) -> object:
@@ -49,14 +71,15 @@ def _get_former_attribute(module: ModuleType, name: str) -> object:
     This function is installed as the ``__getattr__`` of each module.
     """
     path = module.__name__
+    top = path.partition(".")[0]
     if not (name.startswith("_") or PathFinder.find_spec(name, vars(module).get("__path__", []))):
-        table = load_alias_table()
-        if target := table["names"].get(path, {}).get(name):
+        if target := _index_by_current_path("names", top).get(path, {}).get(name):
             home, _, current = target.rpartition(":")
+            home = home if _exists(home or path) else find_current_path(home)
             message = f"{path}.{name} has been renamed to {home or path}.{current}"
             warnings.warn(message, DeprecationWarning, stacklevel=3)
             return getattr(importlib.import_module(home or path), current)
-        if code := table["errors"].get(path, {}).get(name):
+        if code := _index_by_current_path("errors", top).get(path, {}).get(name):
             from axis.errors import get_error_class
 
             message = f"{path}.{name} has been replaced by AxisError with the code {code}"
@@ -102,8 +125,8 @@ class MovedModuleFinder:
                 if type(spec.loader) is SourceFileLoader:
                     spec.loader = _FormerNamesLoader(fullname, spec.origin)
                 return spec
-        current = _find_current_path(fullname)
-        if current is None or importlib.util.find_spec(current) is None:
+        current = find_current_path(fullname)
+        if current == fullname or not _exists(current):
             return None
         return ModuleSpec(fullname, cast("Loader", self), origin=current)
 
