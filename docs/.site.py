@@ -29,8 +29,8 @@ OUTSIDE = {
 #: Source files, and the generated pages that links to them lead to on the site.
 SOURCES = {
     "axis/commands": "commands.md",
-    "axis/delivery/causes.py": "states.md",
-    "axis/delivery/states.py": "states.md",
+    "axis/delivery/transport/causes.py": "states.md",
+    "axis/delivery/transport/states.py": "states.md",
     "axis/envelope/limits.py": "limits.md",
     "axis/errors.toml": "errors.md",
     "axis/metrics.py": "metrics.md",

@@ -13,7 +13,7 @@ from uuid import UUID
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.transport.states import DeliveryEvent
 from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_step_requests
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction

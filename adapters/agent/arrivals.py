@@ -14,7 +14,7 @@ from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.agent.summary import list_removed_offices, summarize_envelope
 from adapters.client import Client, Delivery, Received
 from adapters.client.flows import find_ledger_entry
-from axis.delivery.status_rules import ANSWER_STATUSES, REGISTERED_STATUSES
+from axis.delivery.model.status_rules import ANSWER_STATUSES, REGISTERED_STATUSES
 from axis.envelope.values import StatusCode
 from axis.ledger.events import LedgerEvent
 

@@ -24,8 +24,8 @@ from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.client import Client, Submission, flows
 from adapters.client.documents import download_file, list_document_files
 from adapters.client.errors import ProblemError
-from axis.delivery.ids import derive_package_id
-from axis.delivery.status_rules import ANSWER_STATUSES
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.model.status_rules import ANSWER_STATUSES
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
 

@@ -108,7 +108,7 @@ def send(
       axis agent send a.pdf b.xlsx --to H41 --number 3 --notation KH --subject Tết --signer An
     """
     from adapters.agent.hand_over import open_enrolled_agent, put_in_outbox, wait_for_delivery
-    from axis.delivery.states import FINAL_STATES, DeliveryState
+    from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 
     with ExitStack() as stack:
         opened = {}

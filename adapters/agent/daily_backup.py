@@ -17,7 +17,7 @@ from adapters.agent.backup import LAST_BACKUP_KEY, iter_backup
 from adapters.agent.context import AgentContext
 from adapters.agent.spool import AgentSpool, decode_record
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.agents import MAX_BACKUP_AGE
+from axis.directory.agents import MAX_BACKUP_AGE
 from axis.durable import open_durably
 from axis.errors import AxisError
 

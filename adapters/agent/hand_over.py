@@ -22,7 +22,7 @@ from adapters.agent.outbox import OutboxScanner
 from adapters.agent.pending_enrollment import PendingEnrollment
 from adapters.agent.spool import SendJob
 from adapters.agent.tracking import find_accepted_package
-from axis.delivery.states import FINAL_STATES
+from axis.delivery.transport.states import FINAL_STATES
 from axis.durable import rename_patiently, sync_folder
 from axis.errors import AxisError
 

@@ -71,7 +71,7 @@ from adapters.client.files import get_reporting_office
 from adapters.client.flows import poll_mailbox, repeat_fetch
 from adapters.client.values import ConfirmationResult
 from adapters.client.verification import WEAK_REFUSED_PROBLEM
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.envelope.values import (
     CustomMessage,
     DocumentEnvelope,

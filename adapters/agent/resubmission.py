@@ -30,7 +30,7 @@ from adapters.client.digests import hash_content
 from adapters.client.errors import get_message_and_hint
 from adapters.client.values import LedgerGap, RecoveryState
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.durable import open_durably
 from axis.errors import AxisError, FaultCategory
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from adapters.agent.settings import AgentSettings
 from adapters.client.errors import ProblemError
-from axis.delivery.backoff import RetryPolicy, compute_backoff
+from axis.delivery.transport.backoff import RetryPolicy, compute_backoff
 from axis.errors import AxisError, FaultCategory
 
 #: HTTP statuses that concern the package itself, if the response has an axis error code. All others

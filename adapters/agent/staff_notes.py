@@ -10,10 +10,10 @@ from adapters.agent.spool import SendJob, StaffNote
 from adapters.client.redirection import ProvenRedirection
 from adapters.client.values import RecipientStatus, Submission
 from axis.bilingual import BilingualText, VietnameseFirstText, untranslated
-from axis.delivery.causes import DELIVERY_CAUSES, OUTCOME_CAUSES
-from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import DELIVERY_STATE_LABELS
-from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.national.doubts import DELIVERY_DOUBTS
+from axis.delivery.transport.causes import DELIVERY_CAUSES, OUTCOME_CAUSES
+from axis.delivery.transport.states import OPEN_STATES, DeliveryState
 from axis.envelope.values import (
     PRIORITY_LABELS,
     BusinessInfo,

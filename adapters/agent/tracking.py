@@ -36,7 +36,7 @@ from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, StaffNote
 from adapters.client import Client, Receipt
 from adapters.client.errors import ProblemError
 from adapters.client.values import RecipientStatus, Submission
-from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError, Lang
 

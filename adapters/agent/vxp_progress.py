@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from adapters.agent.context import AgentContext
 from adapters.agent.spool import SendJob
 from adapters.agent.tracking import find_accepted_package, list_recipient_states
-from axis.delivery.states import FINAL_STATES
+from axis.delivery.transport.states import FINAL_STATES
 from axis.errors import AxisError, FaultCategory
 
 #: Maximum number of packages queried for one list, and the pause (s) after an outage.

@@ -55,8 +55,8 @@ from adapters.vxp.backend import (
 from adapters.vxp.codes import to_vxp_error
 from adapters.vxp.signature import SignedParameters, verify_signed_headers
 from axis.delivery.errors import DeliveryUnknownError
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import (
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import (
     DeliveryEvent,
     DeliveryState,
     build_transition_error,

@@ -14,7 +14,7 @@ from adapters.vxp.backend import RecipientState, VxpPendingDelivery, VxpSentPack
 from adapters.vxp.codes import VxpErrorInfo, format_error_desc, get_vxp_error_number
 from adapters.vxp.kinds import get_type_or_default
 from axis.delivery.refusals import is_permanent_refusal_code
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import FaultCategory, Refusal
 from axis.structs import prepare_struct_type
 from axis.trust.weaknesses import describe_package_weakness

@@ -18,7 +18,7 @@ from adapters.amqp.names import (
     get_request_routing_key,
 )
 from adapters.amqp.schemas import REQUEST_TYPES
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.formats.json_schema import build_schemas
 
 _SCHEMA_REF_TEMPLATE: Final = "#/components/schemas/{name}"

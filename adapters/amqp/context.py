@@ -13,7 +13,7 @@ from adapters.gateway.batching import BatchExecutor
 from adapters.gateway.calls import SystemActivityRecorder
 from adapters.gateway.content import ContentCache
 from axis.broker.topology import get_amqp_account_name
-from axis.delivery.values import Delivery, DeliveryWithBody
+from axis.delivery.model.values import Delivery, DeliveryWithBody
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.deliveries.mailbox_batch import (

@@ -29,8 +29,8 @@ from axis.broker.notices import DeliveryNotice, parse_delivery_notice
 from axis.broker.outage import sleep_unless_stopped
 from axis.broker.queues import read_queue_counts, take_message
 from axis.broker.topology import declare_system_queues, get_system_queue
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.values import ListedDelivery
+from axis.delivery.model.values import ListedDelivery
+from axis.delivery.transport.lanes import PriorityLane
 from axis.services.deliveries.notices import filter_pending_deliveries
 
 if TYPE_CHECKING:

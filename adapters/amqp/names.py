@@ -11,7 +11,7 @@ from typing import Final
 from urllib.parse import quote, urlsplit, urlunsplit
 
 from axis.broker.connection import split_node_urls
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 
 IN_EXCHANGE: Final = "axis.in"  #: where a system publishes
 OUT_EXCHANGE: Final = "axis.out"  #: where the axis publishes for the system

@@ -33,7 +33,7 @@ from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, PublishUnconfirmedError
 from axis.broker.publisher import build_message
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import AxisError, Refusal
 
 PERSISTENT_DELIVERY_MODE: Final = 2

@@ -25,7 +25,7 @@ from adapters.amqp.names import (
 )
 from adapters.amqp.schemas import REQUEST_TYPES
 from adapters.amqp.topology import MAX_SUBMISSIONS_BYTES
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 
 PASSWORD_BYTES: Final = 24
 

@@ -28,8 +28,8 @@ from adapters.amqp.schemas import (
 )
 from adapters.amqp.submissions import MAX_REDELIVERIES
 from axis.broker.errors import PublishUnconfirmedError
-from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.states import DeliveryEvent, DeliveryState
 from axis.errors import AxisError, FaultCategory
 from axis.services.deliveries.errors import BodyCorruptError
 from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest, DeliveryStepRequest

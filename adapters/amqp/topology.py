@@ -22,7 +22,7 @@ from adapters.amqp.names import (
 )
 from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import open_channel, open_connection
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 
 #: Redeliveries before RabbitMQ dead-letters a message; the API refuses it long before.
 DELIVERY_LIMIT: Final = 50

@@ -27,7 +27,7 @@ from adapters.amqp.session import run_until_one_ends
 from axis.broker.compatibility import AnyChannel
 from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.publisher import NoticePublisher
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.services.deliveries.notices import DatabaseUnavailableError
 from axis.services.ledger.signature_wait import SignatureWaiter
 from axis.services.packages.submissions import (

@@ -51,7 +51,7 @@ from adapters.client.values import (
     SystemIdentity,
 )
 from adapters.client.verification import open_delivered_package
-from axis.delivery.reach import CONNECTION_CHECK
+from axis.directory.reach import CONNECTION_CHECK
 from axis.directory.values import GroupEntry
 from axis.errors import AxisError
 from axis.trust.attachments import AttachmentReport, are_final

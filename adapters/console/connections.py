@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from adapters.console.naming import get_current_directory, make_system_name_lookup
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
-from axis.delivery.reach import SystemReachability
 from axis.directory.provinces import PROVINCE_TILES, ProvinceTile
+from axis.directory.reach import SystemReachability
 from axis.directory.values import ContactFact
 from axis.operations.overview import find_own_offices
 from axis.services.reports.locations import find_office_contact, get_office_snapshot

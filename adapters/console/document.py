@@ -21,9 +21,9 @@ from adapters.console.visibility import build_document_scope
 from adapters.web.response import ConsoleResponse, build_download_response
 from axis.bilingual import untranslated
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
-from axis.delivery.states import FINAL_STATES, DeliveryState
-from axis.delivery.status_rules import SENDER_STATUSES
-from axis.delivery.values import Delivery
+from axis.delivery.model.status_rules import SENDER_STATUSES
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.services.accounts.access_log import list_document_accesses

@@ -8,11 +8,11 @@ from functools import partial
 from typing import Final
 
 from axis.bilingual import BilingualText, translated, untranslated
-from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES
 from axis.delivery.labels import DELIVERY_STATE_LABELS
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.reach import SystemReachability
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.causes import RESPONSIBLE_PARTY_NAMES
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import OperatorAction
+from axis.directory.reach import SystemReachability
 from axis.directory.values import (
     CodeScheme,
     OfficeKind,

@@ -13,7 +13,7 @@ from adapters.console.stuck import build_delivery_rows
 from adapters.console.totals import build_stuck_totals
 from adapters.peer.check.run import load_last_check
 from adapters.web.response import ConsoleResponse, redirect
-from axis.delivery.causes import LinkCause
+from axis.delivery.transport.causes import LinkCause
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.stuck import (
     DeliveryFilter,

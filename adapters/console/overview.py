@@ -28,7 +28,7 @@ from adapters.console.trends import build_traffic_trends
 from adapters.console.visibility import get_recipient_limit
 from adapters.gateway.parameters import validate_field_value
 from adapters.web.response import ConsoleResponse, redirect
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
 from axis.errors import FaultCategory, Refusal

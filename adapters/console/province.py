@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any, Final
 
 from adapters.console.request import ConsoleRequest
-from axis.delivery.reach import SystemReachability
 from axis.directory.placement import select_commune_ids
+from axis.directory.reach import SystemReachability
 from axis.operations.overview import Overview
 from axis.services.deliveries.backlog import list_largest_backlogs
 

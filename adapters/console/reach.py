@@ -15,7 +15,7 @@ from adapters.console.paging import select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
-from axis.delivery.reach import SystemReachability
+from axis.directory.reach import SystemReachability
 from axis.errors import AxisError
 from axis.services.deliveries.backlog import list_largest_backlogs
 from axis.services.systems.reachability import ConnectionSnapshot

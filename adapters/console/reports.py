@@ -20,7 +20,7 @@ from adapters.console.visibility import get_recipient_limit
 from adapters.web.rendering import DURATION_UNITS
 from adapters.web.response import ConsoleResponse
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.directory.values import OfficeLevel
 from axis.errors import AxisError
 from axis.services.reports.closing import find_closed_report

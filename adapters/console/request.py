@@ -19,8 +19,8 @@ from adapters.gateway.installation import GatewayServices
 from adapters.gateway.parameters import parse_uuid_parameter, validate_field_value
 from adapters.web.uploads import UploadedFile
 from axis.bilingual import BilingualText
+from axis.delivery.model.values import Package
 from axis.delivery.selection import Selection
-from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentAccess
 from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError, Lang

@@ -40,10 +40,10 @@ from adapters.web.rendering import format_short_datetime
 from adapters.web.response import ConsoleResponse, build_download_response
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import untranslated
-from axis.delivery.causes import DELIVERY_CAUSES, UNROUTED_CAUSES, WAITING_CAUSES
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import DeliveryState, OperatorAction
+from axis.delivery.transport.causes import DELIVERY_CAUSES, UNROUTED_CAUSES, WAITING_CAUSES
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import DeliveryState, OperatorAction
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 from axis.services.accounts.admin_actions import (

@@ -10,8 +10,8 @@ from adapters.console.request import ConsoleRequest
 from adapters.console.selection import get_action_resolver, get_resolver, resolve_fields
 from adapters.console.visibility import get_recipient_limit
 from adapters.gateway.parameters import parse_uuid_parameter
-from axis.delivery.causes import SELECTABLE_CAUSES
 from axis.delivery.selection import UNCONFIRMED_STATES, Selection
+from axis.delivery.transport.causes import SELECTABLE_CAUSES
 from axis.directory.selection import build_office_set
 from axis.errors import AxisError
 from axis.formats.periods import parse_duration

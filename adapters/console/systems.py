@@ -22,7 +22,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, redirect
 from axis.bilingual import BilingualText
-from axis.delivery.reach import SystemReachability
+from axis.directory.reach import SystemReachability
 from axis.services.systems import credentials
 from axis.services.systems.registry import SystemStatus, list_failing_systems, list_systems
 from axis.trust.access.values import DEFAULT_SCOPES, AccessScope, CredentialValidity

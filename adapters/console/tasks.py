@@ -15,7 +15,7 @@ from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
 from adapters.web.response import ConsoleResponse
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.tasks import OfficeTask, TaskState
+from axis.delivery.tasks.derivation import OfficeTask, TaskState
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.reports.locations import get_office_snapshot

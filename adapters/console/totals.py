@@ -9,8 +9,8 @@ from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.console.selection import FILTER_FIELDS
 from adapters.console.visibility import get_recipient_limit
-from axis.delivery.causes import ResponsibleParty
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.causes import ResponsibleParty
+from axis.delivery.transport.states import OperatorAction
 from axis.services.deliveries.stuck import DeliveryFilter
 from axis.services.deliveries.totals import (
     DeliveryCount,

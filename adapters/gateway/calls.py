@@ -12,9 +12,9 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
-from axis.delivery.agents import AgentReport
-from axis.delivery.reach import LastSystemActivity
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.transport.states import DeliveryEvent
+from axis.directory.agents import AgentReport
+from axis.directory.reach import LastSystemActivity
 from axis.services.systems.calls import DatabaseUnavailableError, record_last_requests
 
 if TYPE_CHECKING:

@@ -38,9 +38,9 @@ from adapters.gateway.unpacking import PackageUnpacker
 from adapters.gateway.verdicts import VerdictWaiter
 from axis.broker.notices import IntakeNotice, VerdictNotice, decode_result, encode_notice
 from axis.broker.topology import INTAKE_QUEUE
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryEvent
-from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery, Package
+from axis.delivery.model.values import Delivery, DeliveryWithBody, ListedDelivery, Package
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryEvent
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.signin_log import SigninFailureRecorder

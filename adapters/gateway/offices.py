@@ -9,7 +9,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple, cast
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.directory.groups import ExpandedGroup, OfficeGroups, expand_all_groups
 from axis.directory.ownership import FormerSystemIndex, can_read_sent_package
 from axis.directory.scope import ProvinceScope, build_province_scope

@@ -14,7 +14,7 @@ from adapters.client.errors import ProblemError
 from adapters.client.values import RecipientStatus
 from adapters.peer.refusals import PACKAGE_UNKNOWN_CODE, to_peer_refusal
 from axis.delivery.forwarding import PeerDeliveryReport
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.ledger.entry import EntrySealer
 from axis.services.peers.forwarding import (
     list_due_status_polls,

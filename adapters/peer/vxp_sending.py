@@ -31,12 +31,12 @@ from adapters.vxp.client import (
 )
 from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
-from axis.delivery.causes import VXP_LINK_DOOR, LinkCause
-from axis.delivery.document import is_update
-from axis.delivery.link_outcomes import begin_upload
+from axis.delivery.model.document import is_update
+from axis.delivery.national.outcomes import begin_upload
 from axis.delivery.national.reports import LinkReport
 from axis.delivery.national.uploads import RefusedParty, SentRow, UploadFailure
 from axis.delivery.refusals import is_permanent_refusal_code
+from axis.delivery.transport.causes import VXP_LINK_DOOR, LinkCause
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.peers import forwarding, vxp_progress, vxp_sending

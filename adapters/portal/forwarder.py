@@ -24,9 +24,9 @@ from adapters.portal.endpoint import EndpointUnavailableError, PortalEndpoint
 from adapters.portal.packages import UnwrappedCall, unwrap_call
 from adapters.portal.requests import select_dossiers
 from axis.broker.outage import sleep_unless_stopped
-from axis.delivery.backoff import RetryPolicy, compute_backoff
 from axis.delivery.dossiers import CallState, CallTurn, DossierStep, RecordedCall, decide_turn
-from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.transport.backoff import RetryPolicy, compute_backoff
+from axis.delivery.transport.states import OPEN_STATES, DeliveryState
 from axis.directory.codes import list_code_spellings
 from axis.errors import AxisError, Refusal
 from axis.ledger.errors import NotaryBusyError

@@ -11,7 +11,7 @@ from uuid import UUID
 
 import msgspec
 
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.structs import prepare_struct_type
 

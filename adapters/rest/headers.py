@@ -9,7 +9,7 @@ import re
 from typing import Final
 
 from adapters.gateway.request import RestRequest
-from axis.delivery.restores import REPAIR_ROUTED_AT
+from axis.delivery.model.restores import REPAIR_ROUTED_AT
 from axis.errors import AxisError
 from axis.services.packages.peer_headers import PeerHeaders, parse_peer_headers
 

@@ -28,12 +28,12 @@ from adapters.rest.schemas import (
     Mailbox,
     to_mailbox_item,
 )
-from axis.delivery.agents import parse_agent_report
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.reach import CONNECTION_CHECK, derive_connection_check_id
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery as StoredDelivery
-from axis.delivery.values import ListedDelivery
+from axis.delivery.model.values import Delivery as StoredDelivery
+from axis.delivery.model.values import ListedDelivery
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
+from axis.directory.agents import parse_agent_report
+from axis.directory.reach import CONNECTION_CHECK, derive_connection_check_id
 from axis.directory.records import get_code_at
 from axis.directory.values import to_micros
 from axis.services.deliveries.mailbox import list_confirmed_page, list_pending_page

@@ -23,7 +23,7 @@ from adapters.rest.operation import (
 from adapters.rest.schemas import ApiSchema
 from adapters.rest.sending import load_own_package
 from adapters.rest.sending_table import BODY_RESPONSES
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.transport.states import DeliveryEvent
 from axis.envelope.filenames import format_content_disposition
 from axis.envelope.values import (
     CustomMessage,

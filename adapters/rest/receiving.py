@@ -27,10 +27,10 @@ from adapters.rest.schemas import (
     to_api_receipts,
 )
 from adapters.rest.sending import MAX_RECEIPTS_WAIT_S, to_api_error
-from axis.delivery.reach import is_connection_check_id
-from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.values import Delivery as StoredDelivery
-from axis.delivery.values import DeliveryWithBody
+from axis.delivery.model.values import Delivery as StoredDelivery
+from axis.delivery.model.values import DeliveryWithBody
+from axis.delivery.transport.states import DeliveryEvent, DeliveryState
+from axis.directory.reach import is_connection_check_id
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 from axis.services.deliveries.errors import BodyMissingError

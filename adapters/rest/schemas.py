@@ -10,7 +10,7 @@ from uuid import UUID
 
 import msgspec
 
-from axis.delivery import values
+from axis.delivery.model import values
 from axis.envelope.values import BusinessType
 from axis.ledger.entry import parse_leaf
 from axis.services.ledger.receipts import LedgerReceipt, ReceiptPage

@@ -39,7 +39,7 @@ from adapters.rest.schemas import (
     to_api_package,
     to_api_receipts,
 )
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError, Lang, Refusal
 from axis.services.ledger.gaps import may_have_lost_package

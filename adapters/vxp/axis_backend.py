@@ -31,10 +31,10 @@ from adapters.vxp.codes import to_vxp_error
 from adapters.vxp.errors import AttachmentsTooLargeError
 from adapters.vxp.inlining import check_inlined_size, make_inlined_response
 from adapters.vxp.signature import SignedParameters, verify_signed_headers
-from axis.delivery.causes import VXP_DOOR
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryEvent
-from axis.delivery.values import DeliveryWithBody, ListedDelivery
+from axis.delivery.model.values import DeliveryWithBody, ListedDelivery
+from axis.delivery.transport.causes import VXP_DOOR
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryEvent
 from axis.directory.snapshot import Directory
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError

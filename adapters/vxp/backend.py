@@ -18,7 +18,7 @@ from starlette.types import Scope
 from adapters.gateway.response import ApiResponse
 from adapters.vxp.codes import VxpErrorInfo
 from adapters.vxp.signature import SignedParameters
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 
 P = ParamSpec("P")
 R = TypeVar("R")

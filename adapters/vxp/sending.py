@@ -22,9 +22,9 @@ from adapters.vxp.responses import (
     make_list_response,
     make_success_response,
 )
-from axis.delivery.causes import OUTCOME_CAUSES, LinkCause
-from axis.delivery.doubts import DELIVERY_DOUBTS
-from axis.delivery.states import DeliveryState
+from axis.delivery.national.doubts import DELIVERY_DOUBTS
+from axis.delivery.transport.causes import OUTCOME_CAUSES, LinkCause
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError
 
 VALIDATION_PENDING_TEXT: Final = "Da tiep nhan, dang kiem tra; ket qua xem tai getSentEdocList"

@@ -14,8 +14,8 @@ from uuid import UUID
 import msgspec
 
 from axis.broker.errors import NoticeUnreadableError
-from axis.delivery.restores import REPAIR_ROUTED_AT
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.restores import REPAIR_ROUTED_AT
+from axis.delivery.model.values import Delivery, Package
 from axis.structs import prepare_struct_type
 
 #: A validated package with its deliveries.

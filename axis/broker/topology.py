@@ -17,7 +17,7 @@ from aio_pika.exceptions import ChannelPreconditionFailed
 
 from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.errors import UnsafeQueueError
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 
 INTAKE_QUEUE: Final = "axis.intake"
 INTAKE_EXPRESS_QUEUE: Final = "axis.intake.express"  #: packages to validate first

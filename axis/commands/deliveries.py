@@ -24,7 +24,7 @@ from axis.commands.support.output import (
 )
 from axis.commands.support.selection import DELIVERY_ID_TYPE
 from axis.commands.support.session import CommandSession
-from axis.delivery.causes import (
+from axis.delivery.transport.causes import (
     DELIVERY_CAUSES,
 )
 
@@ -118,8 +118,8 @@ def _run_operator_action(
 ) -> None:
     from uuid import uuid4
 
-    from axis.delivery.operator_actions import ActionRequest
-    from axis.delivery.states import OperatorAction
+    from axis.delivery.transport.operator_actions import ActionRequest
+    from axis.delivery.transport.states import OperatorAction
     from axis.services.accounts.admin_actions import note_partial_result
     from axis.services.accounts.os_account import get_os_account
     from axis.services.deliveries.actions import apply_operator_action

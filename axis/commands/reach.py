@@ -131,7 +131,7 @@ def _print_province_summary(
 ) -> None:
     from collections import Counter
 
-    from axis.delivery.reach import SystemReachability
+    from axis.directory.reach import SystemReachability
     from axis.services.systems.reachability import count_offices_by_reachability
 
     provinces = count_offices_by_reachability(session.engine, query)

@@ -24,7 +24,7 @@ from axis.errors import AxisError, FaultCategory
 from axis.formats.bounded import read_package
 
 if TYPE_CHECKING:
-    from axis.delivery.values import Package
+    from axis.delivery.model.values import Package
     from axis.errors import Refusal
     from axis.services.packages.intake import SubmissionTicket
 

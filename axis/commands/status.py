@@ -21,7 +21,7 @@ from axis.errors import AxisError, FaultCategory
 
 if TYPE_CHECKING:
     from axis.commands.support.session import CommandSession
-    from axis.delivery.values import Package
+    from axis.delivery.model.values import Package
 
 _YES, _NO, _NOT_YET = 0, 1, 3
 _FIRST_PAUSE_S: Final = 0.25

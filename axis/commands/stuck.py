@@ -22,7 +22,7 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.session import CommandSession
-from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, UnroutedCause
+from axis.delivery.transport.causes import RESPONSIBLE_PARTY_NAMES, UnroutedCause
 
 if TYPE_CHECKING:
     from axis.services.deliveries.stuck import DeliveryFilter, StuckDeliveryReport

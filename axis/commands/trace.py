@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from sqlalchemy import Engine
 
     from axis.delivery.document_state import DocumentState
-    from axis.delivery.values import Delivery
+    from axis.delivery.model.values import Delivery
     from axis.errors import Lang
     from axis.services.search.lookup import DocumentMatches
     from axis.services.search.trace.timeline import PackageTimeline
@@ -160,7 +160,7 @@ def _list_problems(session: CommandSession, matches: DocumentMatches, *, every: 
 def _explain_unconfirmed(
     engine: Engine, deliveries: Sequence[Delivery], *, lang: Lang
 ) -> Mapping[UUID, DeliveryExplanation]:
-    from axis.delivery.states import DeliveryState
+    from axis.delivery.transport.states import DeliveryState
 
     if all(delivery.state is DeliveryState.CONFIRMED for delivery in deliveries):
         return {}  # skips importing the code that explains delays
@@ -244,7 +244,7 @@ def _print_unconfirmed_reasons(
 
     The addressees of a circular are grouped by reason.
     """
-    from axis.delivery.states import DeliveryState
+    from axis.delivery.transport.states import DeliveryState
     from axis.services.search.trace.summary import has_many_receivers
     from axis.services.search.trace.unconfirmed import compute_lateness
 

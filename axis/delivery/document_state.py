@@ -7,7 +7,7 @@ own which version is in force, whether an office has the document, or how far it
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from enum import StrEnum
@@ -17,19 +17,9 @@ from operator import itemgetter
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.causes import (
-    CONTENT_DELETED_CAUSE,
-    EXPIRED_PARKED_CAUSE,
-    SUPERSEDED_CAUSE,
-    UNKNOWN_RECEPTION_CAUSE,
-    UNREACHED_LINK_CAUSES,
-    VXP_LINK_DOOR,
-)
-from axis.delivery.document import Document, get_due_date, is_recall, is_update
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.progress import DocumentProgress, summarize_progress
-from axis.delivery.states import ABANDONED_STATES, OPEN_STATES, DeliveryState
-from axis.delivery.status_rules import (
+from axis.delivery.model.document import DecisionKind, Document, get_due_date, is_recall, is_update
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import (
     REFUSED_STATUS,
     REGISTERED_STATUSES,
     STOPPING_CHANGE_KINDS,
@@ -37,7 +27,20 @@ from axis.delivery.status_rules import (
     ChangeOutcome,
     ChangeRequestRecord,
 )
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.planning.history import DocumentRows, list_cancelled
+from axis.delivery.rules.mailbox import find_notice_code
+from axis.delivery.rules.wishes import Change, Wish
+from axis.delivery.transport.causes import (
+    CONTENT_DELETED_CAUSE,
+    EXPIRED_PARKED_CAUSE,
+    SUPERSEDED_CAUSE,
+    UNKNOWN_RECEPTION_CAUSE,
+    UNREACHED_LINK_CAUSES,
+    VXP_LINK_DOOR,
+)
+from axis.delivery.transport.progress import DocumentProgress, summarize_progress
+from axis.delivery.transport.states import ABANDONED_STATES, OPEN_STATES, DeliveryState
 
 #: If a change makes several requests to one recipient, the first of these outcomes stands for all.
 _OUTCOME_PRECEDENCE: Final = (
@@ -159,7 +162,7 @@ def derive_document_state(documents: DocumentSet, document: Document) -> Documen
     packages, versions, in_force = reader.packages, reader.versions, reader.in_force
     recipients = tuple(map(reader.derive_recipient, reader.deliveries))
     recipients += reader.derive_unrecorded_recipients()
-    outcome, withdrawals = _determine_outcome(documents, recipients)
+    outcome, withdrawals = _determine_outcome(documents, reader, recipients)
     sent = (*packages, *withdrawals, *(documents.packages[key] for key in document.change_ids))
     is_foreign = document.is_stub or packages[0].door == VXP_LINK_DOOR
     may_lack_recipients = is_foreign and any(package.door != VXP_LINK_DOOR for package in sent)
@@ -246,263 +249,134 @@ class DocumentReader:
 
     def __init__(self, documents: DocumentSet, document: Document) -> None:
         self._documents, self._document = documents, document
-        parts = documents.list_packages(document)
-        self.packages = [package for package in parts if not is_recall(package)] or parts
+        self._rows = DocumentRows(documents, document)
+        self.packages = self._rows.papers or documents.list_packages(document)
         self.versions = documents.list_versions(document) or self.packages
         self._version_ids = {package.id for package in self.versions}
         self._deliveries: dict[str, dict[UUID, Delivery]] = defaultdict(dict)
-        self._addresses: dict[str, dict[str, bool]] = defaultdict(dict)  #: whether each is wanted
+        self._addresses: dict[str, dict[str, Wish]] = defaultdict(dict)
         self._requests: dict[str, list[ChangeRequestRecord]] = defaultdict(list)
-        self._office_by_address: dict[str, str] = {}
-        #: by change and answering office, the recipients about whose copies that office is asked
-        self._asked: dict[tuple[UUID, str], dict[str, ChangeKind]] = defaultdict(dict)
         self._changes: dict[UUID, dict[str, list[Delivery]]] = {}  #: by change and office
-        self._redirected: set[str] = set()
         #: by office, the last withdrawal of a copy that this axis has not delivered
         self._notices: dict[str, Delivery] = {}
         self._misplaced_statuses: dict[str, list[str]] = defaultdict(list)
 
     @cached_property
-    def whole_withdrawals(self) -> set[UUID]:
-        """The changes that have withdrawn an original, and not only an update."""
-        files = {package.id for package in self.packages if not is_update(package)}
-        kinds = {
-            request.package_id: request.kind
-            for request in self._documents.iter_requests()
-            if request.kind in STOPPING_CHANGE_KINDS and request.target_package_id in files
-        }
-        # The recall of an update also removes the offices that the update added.
-        has_updates = len(files) < len(self.packages) and ChangeKind.RECALL in kinds.values()
-        removals = self._document.list_recipient_changes() if has_updates else ()
-        return {
-            k for k, kind in kinds.items() if kind is not ChangeKind.RECALL or k not in removals
-        }
-
-    @cached_property
     def in_force(self) -> list[Package]:
         """The packages that were not, everywhere, recalled on their own or cancelled."""
-        documents, later = self._documents, [p for p in self.packages if p is not self.versions[0]]
-        if not any(
-            _is_cancelled(delivery) or self._is_recalled_alone(delivery, ())
-            for delivery in map(documents.get_carrier, documents.list_deliveries(later))
-        ):
-            return self.packages
-        recalled, cancelled, awaited = set[UUID](), set[UUID](), set[UUID]()
-        kept = {self.versions[0].id}
-        for office_id, deliveries in self.deliveries.items():
-            own = list(deliveries.values())
-            # A merged office can lose the document under one address, and keep it under another.
-            files = {d.address: d for d in reversed(own) if not is_update(self._get_package(d))}
-            for delivery in own:
-                first = files.get(delivery.address, own[0])
-                whole = {request.package_id for request in documents.list_withdrawals(first)}
-                if self._is_recalled_alone(delivery, whole):
-                    recalled.add(delivery.package_id)
-                elif _is_cancelled(delivery):
-                    cancelled.add(delivery.package_id)
-                elif not documents.is_withdrawn(delivery):
-                    kept.add(delivery.package_id)
-                elif self.is_wanted(office_id):  # the planner may still cancel the withdrawal
-                    awaited.add(delivery.package_id)
-        dropped = (recalled | (cancelled - awaited)) - kept
-        return [package for package in self.packages if package.id not in dropped]
+        intent, cancelled = self._rows.intent, list_cancelled(self._documents, self._document)
+        return [
+            package
+            for package in self.packages
+            if package is self.versions[0]
+            or (intent.get_item(package.id) in intent.in_force and package.id not in cancelled)
+        ]
 
     @cached_property
     def standing(self) -> list[Package]:
         """The packages in force, without the texts that were withdrawn in favour of others."""
-        documents = self._documents
-
-        def is_withdrawn(version: Package) -> bool:
-            sent = documents.list_deliveries([version])
-            sent = [d for d in sent if d.state is not DeliveryState.REDIRECTED or d.carried_by]
-            return bool(sent) and all(
-                documents.is_withdrawn(d) or documents.is_withdrawn(documents.get_carrier(d))
-                for d in sent
-            )
-
-        *earlier, last = [p for p in self.versions if p in self.in_force] or self.packages[:1]
-        withdrawn = list(filter(is_withdrawn, earlier))
-        if earlier and is_withdrawn(last) and any(self._list_left_out(last)):
-            withdrawn.append(last)
-        if not (withdrawn and any(map(self.is_wanted, self.deliveries))):
+        if len(self.versions) == 1:
             return self.in_force
-        return [package for package in self.in_force if package not in withdrawn]
-
-    def _list_left_out(self, version: Package) -> Iterator[str]:
-        """Yield the addresses that have been recipients since before a version, and lack it."""
-        for deliveries in self.deliveries.values():
-            first = next(iter(deliveries.values()))
-            address = self._documents.get_address(first)
-            is_unchanged = all(decision.at < version.received_at for decision in address.decisions)
-            is_sent = any(delivery.package_id == version.id for delivery in deliveries.values())
-            if address.is_wanted and is_unchanged and not is_sent:
-                yield address.code
-
-    def _is_recalled_alone(self, delivery: Delivery, whole: Collection[UUID]) -> bool:
-        """Return whether an update is withdrawn, but not with the whole document."""
-        return any(
-            request.kind is not ChangeKind.REMOVAL
-            and request.package_id not in self.whole_withdrawals
-            and is_update(self._get_package(delivery))
-            and (
-                request.package_id not in whole
-                or (
-                    request.kind is ChangeKind.RECALL
-                    and request.package_id == self._documents.get_address(delivery).removed_by
-                    and not self._precedes_addition(delivery)
-                )
-            )
-            for request in self._documents.list_current_withdrawals(delivery)
-        )
-
-    def _precedes_addition(self, delivery: Delivery) -> bool:
-        added_by = self._documents.get_address(delivery).added_by
-        package = self._get_package(delivery)
-        return any(p.id == added_by and package.received_at < p.received_at for p in self.packages)
+        intent, codes = self._rows.intent, self._rows.list_codes()
+        indexes = intent.list_standing(codes if self._documents.is_partial else None)
+        standing = [p for p in self.in_force if intent.get_item(p.id) in indexes]
+        return standing if any(p.id in self._version_ids for p in standing) else self.in_force
 
     @cached_property
     def deliveries(self) -> Mapping[str, Mapping[UUID, Delivery]]:
         """By recipient and id, the deliveries of the original and the updates, in order."""
-        documents = self._documents
-        # An address that got nothing at its first office belongs to the office that got a version.
-        firsts: dict[str, Delivery] = {}
-        for delivery in documents.list_deliveries(self.versions) if self.versions[1:] else ():
-            first = firsts.setdefault(delivery.address, delivery)
-            is_elsewhere = first.office_id != delivery.office_id and first.state in _STOPPED_STATES
-            if is_elsewhere and documents.may_reach_office(delivery):
-                self._office_by_address.setdefault(delivery.address, delivery.office_id)
-        for package in self.packages:
-            deliveries = documents.list_deliveries([package])
-            replacements = {d.redirect_of: d for d in deliveries if d.redirect_of}
-            for delivery in deliveries:
-                self._assign(package, delivery, replacements)
-        changes = (*self._document.package_ids, *self._document.change_ids)
-        own = {package.id for package in self.packages}
-        for delivery in documents.list_deliveries(
-            documents.packages[key] for key in changes if key not in own
-        ):
-            self._assign_change(delivery)
-        return {key: own for key, own in self._deliveries.items() if not self._is_bystander(key)}
-
-    def _is_bystander(self, office_id: str) -> bool:
-        """Return whether an office has only been sent updates that neither add it nor have text."""
-        own, original = self._deliveries[office_id].values(), self.versions[0]
-        # A national document may have reached the office without this axis.
-        if is_update(original) or original.door == VXP_LINK_DOOR:
-            return False
-        return not any(
-            delivery.package_id in self._version_ids
-            or self._documents.get_address(delivery).added_by
+        documents, rows = self._documents, self._rows
+        sent = {code: self._list_own(code) for code in rows.list_codes()}
+        borrowed = self._lend_updates(sent)
+        offices = {}
+        for code, own in sent.items():
+            if texts := self._list_texts(code, [d for d in own if d.id not in borrowed[code]]):
+                # An address belongs to the office that first got a version, also after a merger.
+                first = next(filter(documents.may_reach_office, texts), texts[0])
+                offices[code] = documents.get_carrier(first).office_id
+                self._addresses[offices[code]][code] = rows.find_wish(code)
+        pairs = [
+            (office_id, delivery)
+            for code, own in sent.items()
             for delivery in own
-        )
+            if (office_id := offices.get(code, delivery.office_id)) in self._addresses
+        ]
+        places = {package.id: place for place, package in enumerate(self.packages)}
+        pairs.sort(key=lambda pair: (places[pair[1].package_id], pair[1].position))
+        for office_id, delivery in pairs:
+            final = documents.get_carrier(delivery)
+            self._deliveries[office_id][final.id] = final
+            for source in {delivery.id: delivery, final.id: final}.values():
+                self._requests[office_id] += documents.list_requests_about(source)
+        for code in sent if len(rows.packages) > 1 or self._document.is_stub else ():
+            for delivery in rows.list_deliveries(code):
+                if not self._assign_notice(delivery) and not rows.is_paper(delivery.package_id):
+                    self._assign_change(offices.get(code, delivery.office_id), delivery)
+        return dict(self._deliveries)
+
+    def _list_own(self, code: str) -> list[Delivery]:
+        """Return an address's deliveries, without its removals and what has gone elsewhere."""
+        documents, rows, wish = self._documents, self._rows, self._rows.find_wish(code)
+        removals = {c.item for c in wish.changes if c.is_withdrawal} - wish.given
+        own = rows.list_papers(code) if rows.papers else rows.list_deliveries(code)
+        return [
+            delivery
+            for delivery in own
+            if documents.get_carrier(delivery).state is not DeliveryState.REDIRECTED
+            and not (rows.papers and rows.intent.get_item(delivery.package_id) in removals)
+        ]
+
+    def _lend_updates(self, sent: dict[str, list[Delivery]]) -> dict[str, set[UUID]]:
+        """Add the updates that reach an address's copy under another address, such as a successor.
+
+        Return them by that other address, which they alone do not make a recipient.
+        """
+        documents, borrowed = self._documents, defaultdict[str, set[UUID]](set)
+        for code, own in sent.items() if len(self.packages) > 1 else ():
+            wish = self._rows.find_wish(code)
+            for change in (c for c in wish.changes if c.kind is ChangeKind.UPDATE and own):
+                key = change.statement.package_id
+                other = documents.find_delivery_to(key, find_notice_code(change, code))
+                if other and other.state is DeliveryState.REDIRECTED and not other.carried_by:
+                    copies = documents.list_deliveries([documents.packages[key]])
+                    other = next((d for d in copies if d.redirect_of == other.id), None)
+                if other and other.address != code and documents.may_reach_office(own[0]):
+                    own.append(other)
+                    if wish.is_wanted:
+                        borrowed[other.address].add(other.id)
+        return borrowed
+
+    def _list_texts(self, code: str, own: list[Delivery]) -> list[Delivery]:
+        """Return the deliveries that make an address a recipient."""
+        original = self.versions[0]
+        texts = [delivery for delivery in own if delivery.package_id in self._version_ids]
+        # A national document may have reached the office without this axis.
+        is_partial = is_update(original) or original.door == VXP_LINK_DOOR
+        is_added = any(d.kind is DecisionKind.ADD for d in self._rows.intent.wishes[code].decisions)
+        return texts or (own if is_partial or is_added else [])
 
     def is_wanted(self, office_id: str) -> bool:
         """Return whether the sender wants one of the recipients in ``deliveries`` to have it."""
-        return any(self._addresses[office_id].values()) or not self._addresses[office_id]
+        return any(wish.is_wanted is not False for wish in self._addresses[office_id].values())
 
-    def list_requests(self, office_id: str) -> Sequence[ChangeRequestRecord]:
-        """Return the requests about the copies of one of the recipients in ``deliveries``."""
-        return self._requests[office_id]
-
-    def _assign(
-        self, package: Package, delivery: Delivery, replacements: dict[UUID, Delivery]
-    ) -> None:
-        """Assign a delivery to its recipient.
-
-        A later package belongs to the recipient that its address had first, also if it goes to that
-        office's successor. An update of the copies of several merged offices belongs to all.
-        """
-        documents, final = self._documents, self._documents.get_carrier(delivery)
-        seen = {delivery.id}
-        while final.state is DeliveryState.REDIRECTED and not final.carried_by:
-            self._redirected.add(final.address)
-            if final.id not in replacements or replacements[final.id].id in seen:
-                return
-            final = documents.get_carrier(replacements[final.id])
-            seen.add(final.id)
-        is_redirected, own = len(seen) > 1, None
-        asked = self._asked.get((package.id, final.office_id), {})
-        if asked and not is_redirected:
-            first = self._office_by_address.get(delivery.address, final.office_id)
-            asked = self._asked.get((package.id, first), {}) | asked
-        if not asked and is_update(package) and self._assign_notice(delivery):
-            return
-        if asked:
-            has_news = self._has_news(package)
-            offices = [
-                key
-                for key, kind in asked.items()
-                if kind is not ChangeKind.REMOVAL
-                or (has_news and any(self._addresses[key].values()))
-            ]
-            # The address may belong to a recipient that is not asked, because it is new.
-            own = None if is_redirected else self._office_by_address.get(delivery.address)
-            if not (own or is_redirected) and documents.get_address(delivery).added_by:
-                own = final.office_id
-            offices += [own] if own and own not in asked else []
-        elif (
-            delivery.address in self._redirected
-            and package.id not in self._version_ids
-            and (is_redirected or delivery.address not in self._office_by_address)
-        ):
-            offices = [final.office_id] if is_redirected else []
-        else:
-            own = None if is_redirected else self._office_by_address.get(delivery.address)
-            offices = [own or self._office_by_address.setdefault(final.address, final.office_id)]
-        for office_id in offices:
-            self._deliveries[office_id][final.id] = final
-            is_known = asked and delivery.address in self._addresses[office_id]
-            if not (is_redirected or is_known) and (not asked or office_id == own):
-                self._office_by_address.setdefault(delivery.address, office_id)
-                addresses = self._addresses[office_id]
-                is_wanted = documents.get_address(delivery).is_wanted
-                is_later = package.id not in self._version_ids and delivery.address in addresses
-                addresses[delivery.address] = addresses[delivery.address] if is_later else is_wanted
-            requests = documents.list_requests_about(delivery)
-            if not is_redirected and office_id != final.office_id and final.id != delivery.id:
-                requests = [*requests, *documents.list_requests_about(final)]
-            for request in requests:
-                is_moved = request.office_id == final.office_id
-                if is_redirected and not (is_moved and request.outcome is not ChangeOutcome.MOOT):
-                    continue
-                # A request stays with the new recipient if the former one is added again.
-                has_left = delivery.id in replacements and not (is_redirected or is_moved)
-                has_left = has_left and replacements[delivery.id].office_id == request.office_id
-                self._add_request(request.office_id if has_left else office_id, request)
+    def list_withdrawals(self, office_id: str) -> list[Change]:
+        """Return the withdrawals that keep the document from a recipient."""
+        return [change for wish in self._addresses[office_id].values() for change in wish.standing]
 
     def _assign_notice(self, notice: Delivery) -> bool:
         """Assign a delivery if it withdraws a copy that this axis has not delivered."""
-        if (request := self._documents.find_own_withdrawal(notice)) is None:
+        request, package = self._documents.find_own_withdrawal(notice), self._get_package(notice)
+        is_moved = self.packages[0].door == VXP_LINK_DOOR != package.door
+        if request is None or not (is_moved or is_update(package)):
             return False
         known = self._notices.get(notice.office_id, notice), notice
         self._notices[notice.office_id] = max(known, key=lambda d: self._get_package(d).received_at)
         self._requests[notice.office_id].append(request)
-        package = self._get_package(notice)
-        return not (request.cancelled_at and is_update(package) and self._has_news(package))
+        return True
 
-    def _has_news(self, update: Package) -> bool:
-        """Return whether an office that is added again needs the update that removed it."""
-        return update.id in self._version_ids or get_due_date(update) is not None
-
-    def _add_request(self, office_id: str, request: ChangeRequestRecord) -> None:
-        self._requests[office_id].append(request)
-        if (
-            request.office_id != office_id
-            and (request.kind, request.outcome) == (ChangeKind.UPDATE, ChangeOutcome.MOOT)
-            and self._documents.is_given_back(self._documents.get_delivery(request.delivery_id))
-        ):
-            return  # its successor gets the update for a copy of its own
-        kinds = self._asked[request.package_id, request.office_id]
-        # An office that loses one address and keeps another needs the update.
-        if request.kind is not ChangeKind.REMOVAL or office_id not in kinds:
-            kinds[office_id] = request.kind
-
-    def _assign_change(self, delivery: Delivery) -> None:
+    def _assign_change(self, office_id: str, delivery: Delivery) -> None:
         """Assign what an office has reported about its copy of a recall or replacement."""
-        office_id = self._office_by_address.get(delivery.address, delivery.office_id)
         change = self._documents.packages[delivery.package_id]
-        if self.packages[0].door == VXP_LINK_DOOR != change.door and self._assign_notice(delivery):
-            return
         own = map(self._get_package, self._deliveries.get(office_id, {}).values())
         if all(package.received_at > change.received_at for package in own):
             return  # a change affects only what the axis received before it
@@ -523,7 +397,6 @@ class DocumentReader:
         """Return the state of one of the recipients in ``deliveries``."""
         documents, deliveries = self._documents, list(self._deliveries[office_id].values())
         versions = [d for d in deliveries if d.package_id in self._version_ids] or deliveries
-        addresses = self._addresses[office_id] or {versions[0].address: True}
         is_wanted = self.is_wanted(office_id)
         former = self._list_former_versions(versions, is_wanted=is_wanted)
         first, versions = versions[0], versions[len(former) :]
@@ -538,7 +411,8 @@ class DocumentReader:
             (documents.refused_at.get(delivery.id, delivery.routed_at), delivery)
             for delivery in versions
             if delivery.status_code == REFUSED_STATUS and not status_code
-            if delivery is versions[0] or not is_update(self._get_package(delivery))
+            if not any(map(documents.has_fetched, versions[: versions.index(delivery)]))
+            or not is_update(self._get_package(delivery))
         ]
         refused_at, refusal = max(refusals, key=itemgetter(0), default=(None, None))
         current = [
@@ -553,18 +427,18 @@ class DocumentReader:
         if reception is ReceptionState.RETURNED:
             status_code = REFUSED_STATUS
         expected = [
-            d for d in versions if not documents.is_withdrawn(d) and not _is_cancelled(d)
+            d for d in versions if not self._is_withdrawn(office_id, d) and not _is_cancelled(d)
         ] or versions[:1]
         return RecipientState(
             office_id=office_id,
-            addresses=tuple(addresses),
+            addresses=tuple(self._addresses[office_id]),
             is_wanted=is_wanted,
             reception=reception,
             version=self._get_package(decisive) if reception is ReceptionState.RECEIVED else None,
             expected_version=self._get_package(expected[-1]) if is_wanted else None,
             status_code=status_code
             or next((d.status_code for d in current if d.status_code), None),
-            due_on=self._find_due_date(deliveries),
+            due_on=self._find_due_date(office_id, deliveries),
             requests=self._summarize_requests(office_id, first),
             delivery=decisive,
             deliveries=tuple(deliveries),
@@ -626,7 +500,10 @@ class DocumentReader:
         for delivery in kept:
             is_reported = delivery.status_code not in {None, REFUSED_STATUS}
             is_reported &= not documents.may_have_only_update(delivery)
-            if delivery.state is DeliveryState.CONFIRMED or is_reported:
+            # A repetition can become needless, and the office then keeps its earlier copy.
+            is_kept = delivery.held_reason == SUPERSEDED_CAUSE and not delivery.fetched_at
+            is_kept &= documents.has_fetched(delivery)
+            if delivery.state is DeliveryState.CONFIRMED or is_reported or is_kept:
                 return ReceptionState.RECEIVED, delivery
         for delivery in kept:
             if delivery.state in OPEN_STATES:
@@ -656,12 +533,20 @@ class DocumentReader:
             or (is_abandoned and ChangeOutcome.REFUSED in outcomes)
         )
 
-    def _find_due_date(self, deliveries: Sequence[Delivery]) -> date | None:
+    def _is_withdrawn(self, office_id: str, delivery: Delivery, **options: bool) -> bool:
+        """Return whether a copy is withdrawn, and no other address of the office still needs it."""
+        if not self._documents.is_withdrawn(delivery, **options):
+            return False
+        item = self._rows.intent.get_item(delivery.package_id)
+        return all(item not in wish.papers for wish in self._addresses[office_id].values())
+
+    def _find_due_date(self, office_id: str, deliveries: Sequence[Delivery]) -> date | None:
         documents = self._documents
         standing = {
             delivery.package_id
             for delivery in deliveries
-            if has_arrived(delivery) and not documents.is_withdrawn(delivery, unless_declined=True)
+            if has_arrived(delivery)
+            and not self._is_withdrawn(office_id, delivery, unless_declined=True)
         }
         # Earlier releases did not deliver the update that added an office and set its due date.
         added_by = documents.get_address(deliveries[0]).added_by
@@ -726,7 +611,7 @@ def _is_cancelled(delivery: Delivery) -> bool:
 
 
 def _determine_outcome(
-    documents: DocumentSet, recipients: Sequence[RecipientState]
+    documents: DocumentSet, reader: DocumentReader, recipients: Sequence[RecipientState]
 ) -> tuple[DocumentOutcome, tuple[Package, ...]]:
     """Return a document's outcome, and the recalls or replacements that determine it."""
     wanted = [recipient for recipient in recipients if recipient.is_wanted]
@@ -743,9 +628,12 @@ def _determine_outcome(
             for delivery in documents.list_deliveries([documents.packages[key]])
         )
     }
-    addresses = [documents.get_address(r.deliveries[0]) for r in recipients if not r.is_wanted]
-    recalls = {a.recalled_by or (None if wanted else a.removed_by) for a in addresses}
-    changes = {key for key in recalls if key is not None}
+    changes = set[UUID]()
+    for recipient in (recipient for recipient in recipients if not recipient.is_wanted):
+        withdrawals = reader.list_withdrawals(recipient.office_id)
+        recalls = [change for change in withdrawals if change.is_recall]
+        decisive = recalls or ([] if wanted else withdrawals)
+        changes.update(change.statement.package_id for change in decisive[-1:])
     notices = (documents.packages[r.delivery.package_id] for r in recipients if not r.is_wanted)
     changes.update(package.id for package in notices if is_recall(package))
     if wanted and all(standing.intersection(keys) for keys in replacements):

@@ -16,40 +16,42 @@ from msgspec import structs
 
 from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.admission.types import require_status_used
-from axis.delivery.causes import EARLIER_VERSION_CAUSE, QUARANTINED_CAUSE, QUEUE_CAUSES
-from axis.delivery.changes import apply_change, plan_change
-from axis.delivery.delays import follow_later_decisions
-from axis.delivery.document import Document
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.early_changes import link_early_changes
-from axis.delivery.link_outcomes import note_late_cancellation
-from axis.delivery.moves import note_repaired_copies
-from axis.delivery.operator_actions import (
+from axis.delivery.matching.change_targets import find_change_targets
+from axis.delivery.matching.statuses import apply_status, find_status_documents, match_status
+from axis.delivery.model.document import Document
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import REFUSED_STATUS
+from axis.delivery.model.submission import PackageSubmission
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.national.moves import note_repaired_copies
+from axis.delivery.national.outcomes import note_late_cancellation
+from axis.delivery.planning.change_checks import check_change, follow_document
+from axis.delivery.planning.changes import build_change_statement, record_change
+from axis.delivery.planning.delays import adopt_take_backs, note_late_package
+from axis.delivery.planning.earlier_recipients import add_reporting_recipient
+from axis.delivery.planning.originals import record_original
+from axis.delivery.planning.planner import convert_documents, plan_deliveries
+from axis.delivery.planning.recording import adopt_early_changes, prepare_document, record_statement
+from axis.delivery.planning.resubmission import Resubmission, record_resubmissions
+from axis.delivery.transport.causes import EARLIER_VERSION_CAUSE, QUARANTINED_CAUSE, QUEUE_CAUSES
+from axis.delivery.transport.operator_actions import (
     ActionContext,
     ActionRequest,
     ActionResult,
     apply_action,
     redirect_chain,
 )
-from axis.delivery.originals import apply_original
-from axis.delivery.planner import plan_deliveries
-from axis.delivery.quarantine import can_quarantine, quarantine_delivery
-from axis.delivery.rerouting import (
-    MISDELIVERED_STATES,
-    correct_misdelivery,
+from axis.delivery.transport.quarantine import can_quarantine, quarantine_delivery
+from axis.delivery.transport.rerouting import (
+    MISDELIVERED_REASON,
     end_overdue_delivery,
     is_misdelivered,
     is_still_carried,
     plan_rerouting,
-    separate_delivery,
 )
-from axis.delivery.resubmission import Resubmission, apply_resubmissions
-from axis.delivery.routing import RoutingFacts, route_delivery
-from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, OperatorAction
-from axis.delivery.statuses import apply_status, find_status_documents, match_status, route_status
-from axis.delivery.submission import PackageSubmission
-from axis.delivery.transitions import TIMESTAMP_STEP, apply_event, assign_ordered_times
-from axis.delivery.values import Delivery, Package
+from axis.delivery.transport.routing import RoutingFacts, route_delivery, to_delivery_route
+from axis.delivery.transport.states import OPEN_STATES, DeliveryEvent, DeliveryState, OperatorAction
+from axis.delivery.transport.transitions import TIMESTAMP_STEP, apply_event, assign_ordered_times
 from axis.delivery.versions import index_version_chains
 from axis.directory.snapshot import Directory
 from axis.envelope.types.registry import TypeRegistry
@@ -76,7 +78,8 @@ def process_events(
     Mailboxes sort by time, so each event takes place one ``TIMESTAMP_STEP`` after the previous one.
     """
     results: list[_T | AxisError] = []
-    at = now
+    at = documents.began = now
+    convert_documents(documents, now)
     for index, event in enumerate(events):
         at = now + TIMESTAMP_STEP * index
         try:
@@ -86,7 +89,7 @@ def process_events(
     at = max(
         [at, *(documents.get_delivery(key).routed_at for key in documents.changes.list_opened())]
     )
-    plan_deliveries(documents, at, began=now)
+    plan_deliveries(documents, at)
     return results
 
 
@@ -143,23 +146,26 @@ class PackageArrival(Generic[_R]):
         if isinstance(envelope, StatusEnvelope):
             # The next status links to these entries, so they are stored in order with the packages.
             return self._apply_status(documents, envelope, now), documents.changes.take_entries()
-        plan = None
+        targets = None
         if isinstance(envelope, DocumentEnvelope) and envelope.is_change:
-            plan = plan_change(documents, submission, envelope)
-        records = self.record(
-            replace(admission, routes=plan.routes) if plan else admission, None, now
-        )
+            targets = find_change_targets(documents, submission, envelope)
+            check_change(documents, submission, targets)
+            admission = follow_document(documents, admission, targets.known, now)
+        records = self.record(admission, None, now)
         package, document = records.package, records.document
         assert document is not None  # noqa: S101  only a status has none
-        if plan is None:
-            apply_original(documents, document, package, records.deliveries, submission, now)
+        if targets is None:
+            record_original(documents, document, package, records.deliveries, submission, now)
         else:
             documents.accept_package(package, records.deliveries, admission)
-            apply_change(documents, plan, submission, document, now)
-        link_early_changes(documents)
+            record_change(documents, submission, targets, document, now)
+        adopt_early_changes(documents, now)
         if admission.is_national:
-            follow_later_decisions(documents, package, now)
+            adopt_take_backs(documents, now)
+            plan_deliveries(documents, now)
+            note_late_package(documents, package, now)
         elif documents.lost_period:  # not every system can mark its repairs
+            plan_deliveries(documents, now)
             note_repaired_copies(documents, package, now)
         return records, []
 
@@ -171,16 +177,31 @@ class PackageArrival(Generic[_R]):
                     require_status_used(self.types, package.kind or "", status.status_code.value)
         match = match_status(documents, submission, status)
         if match is None:
-            return self.record(submission.admission, None, now)
-        admission = route_status(documents, submission, match).admission
+            records = self.record(submission.admission, None, now)
+            if not submission.admission.from_peer:
+                add_reporting_recipient(documents, status, records.package, now)
+            return records
+        admission = submission.admission
+        if match.recalled:
+            admission = follow_document(documents, admission, [match.recalled], now)
         if status.response_for.document_id != match.document_id:
             # With the sender's own DocumentId, a search finds both the document and the status.
             named = structs.replace(status.response_for, document_id=DocumentId(match.document_id))
             admission = replace(admission, envelope=structs.replace(status, response_for=named))
         records = self.record(admission, match.delivery, now)
-        documents.load_package(records.package, records.deliveries if match.recalled else ())
+        package = records.package
+        if match.recalled:
+            document = match.recalled.document
+            prepare_document(documents, document)
+            documents.accept_package(package, records.deliveries, admission)
+            statement = build_change_statement(documents, submission, package, match.recalled, now)
+            record_statement(documents, document, statement)
+        else:
+            documents.load_package(package)
         entry_id = records.entries[-1].entry_id
-        apply_status(documents, match, submission, records.package, entry_id=entry_id, now=now)
+        apply_status(documents, match, submission, package, entry_id=entry_id, now=now)
+        if match.recalled or documents.answers or package.status_code == REFUSED_STATUS:
+            plan_deliveries(documents, now)  # the next status may depend on the result
         return records
 
 
@@ -192,7 +213,7 @@ class PackageResubmissions:
 
     def apply(self, documents: DocumentSet, now: datetime) -> list[Resubmission]:
         """Deliver the packages to the offices that lack them."""
-        return apply_resubmissions(documents, self.resubmissions, now)
+        return record_resubmissions(documents, self.resubmissions, now)
 
 
 @dataclass(frozen=True, slots=True)
@@ -309,7 +330,8 @@ class RouteCheck:
         if delivery.carried_by is not None:
             if not is_still_carried(delivery, directory, now, self.facts):
                 route = route_delivery(delivery, directory, now, self.facts)
-                separate_delivery(documents, delivery, now, route)
+                documents.restarts[delivery.id] = to_delivery_route(route), None
+                documents.is_after_revocation = True
             return False
         transitions = plan_rerouting(delivery, directory, documents.sealer, now, self.facts)
         documents.changes.record(delivery, *transitions)
@@ -319,7 +341,7 @@ class RouteCheck:
 
 @dataclass(frozen=True, slots=True)
 class MisdeliveryCheck:
-    """The scheduler examines a fetched or failed delivery after a directory change was revoked."""
+    """The scheduler examines a delivery after a directory change was revoked."""
 
     delivery_id: UUID
     directory: Directory
@@ -328,10 +350,11 @@ class MisdeliveryCheck:
     def apply(self, documents: DocumentSet, now: datetime) -> None:
         """Deliver the package again if the wrong office or system has fetched or failed it."""
         delivery, directory = documents.get_delivery(self.delivery_id), self.directory
-        is_due = delivery.state in MISDELIVERED_STATES and delivery.system_id is not None
-        if is_due and is_misdelivered(delivery, directory, now, self.facts):
+        if is_misdelivered(delivery, directory, now, self.facts):
             route = route_delivery(delivery, directory, now, self.facts)
-            correct_misdelivery(documents, delivery, route, now)
+            documents.restarts[delivery.id] = to_delivery_route(route), MISDELIVERED_REASON
+        documents.reviewed.add(delivery.id)
+        documents.is_after_revocation = True
 
 
 @dataclass(frozen=True, slots=True)

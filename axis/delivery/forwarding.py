@@ -10,24 +10,23 @@ from datetime import datetime
 from typing import Any, Final
 from uuid import UUID
 
-from axis.delivery.causes import DELIVERY_CAUSES, UNKNOWN_RECEPTION_CAUSE
-from axis.delivery.document import is_change, is_update
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.early_changes import list_recalls
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
+from axis.delivery.model.document import is_change, is_update
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.restores import REPAIR_ROUTED_AT
+from axis.delivery.model.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
+from axis.delivery.model.values import Delivery
 from axis.delivery.national.ordering import list_waiting_uploads
-from axis.delivery.operator_actions import (
+from axis.delivery.transport.causes import DELIVERY_CAUSES, UNKNOWN_RECEPTION_CAUSE
+from axis.delivery.transport.operator_actions import (
     ActionContext,
     ActionRequest,
     check_redirection,
     redirect_delivery,
 )
-from axis.delivery.restores import REPAIR_ROUTED_AT
-from axis.delivery.routing import NO_ROUTING_FACTS
-from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, OperatorAction
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
-from axis.delivery.transitions import apply_event
-from axis.delivery.values import Delivery
+from axis.delivery.transport.routing import NO_ROUTING_FACTS
+from axis.delivery.transport.states import OPEN_STATES, DeliveryEvent, DeliveryState, OperatorAction
+from axis.delivery.transport.transitions import apply_event
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
 
@@ -111,7 +110,7 @@ def _list_sent_after_recall(documents: DocumentSet, ready: Collection[UUID]) -> 
             withdrawals[request.target_package_id].add(request.package_id)
     for document in documents.documents.values():
         keys = {key for target in document.package_ids for key in withdrawals[target]}
-        keys.update(recall.id for recall in list_recalls(documents, document))
+        keys.update(s.package_id for s in document.statements if s.is_recall)
         for recall in map(documents.packages.__getitem__, keys):
             offices = {d.office_id for d in documents.list_deliveries([recall]) if d.id in ready}
             packages = documents.list_packages(document)
@@ -159,16 +158,8 @@ def recall_forwarded_delivery(
         DeliveryEndedError, TransitionRefusedError: it has already ended in another way.
     """
     reason = UNKNOWN_RECEPTION_CAUSE if is_unknown else "recalled"
-    outcome = ChangeOutcome.UNKNOWN if is_unknown else ChangeOutcome.STOPPED
     taken_back = _take_back(documents, delivery, reason, now)
     apply_peer_event(documents, taken_back, DeliveryEvent.RECALL, now, reason=reason)
-    for request in documents.list_withdrawals(delivery):
-        # The request is moot already if the peer reported first that it has withheld the change.
-        is_withheld = (
-            request.outcome is ChangeOutcome.MOOT and request.asked_at >= delivery.routed_at
-        )
-        if is_withheld or request.outcome is ChangeOutcome.PENDING:
-            documents.put_request(replace(request, outcome=outcome))
 
 
 def follow_peer_redirection(
@@ -194,13 +185,6 @@ def follow_peer_redirection(
         return delivery
     taken_back = _take_back(documents, replace(delivery, status_code=None), "redirected", now)
     target = redirect_delivery(documents, taken_back, context)
-    for request in documents.list_requests_about(delivery):
-        moved = replace(request, delivery_id=target.id, office_id=target.office_id)
-        if request.outcome is ChangeOutcome.PENDING:
-            documents.put_request(replace(request, outcome=ChangeOutcome.MOOT))
-            documents.put_request(replace(moved, asked_at=now))
-        elif request.answered_at is not None and request.answered_at >= delivery.routed_at:
-            documents.put_request(replace(moved, answered_at=now))  # the new office has answered
     return fetch_for_peer(documents, replace(target, status_code=delivery.status_code), now)
 
 

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Final
 
 from axis.bilingual import BilingualText
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ChangeOutcome
+from axis.delivery.model.status_rules import ChangeOutcome
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.types.rules import BilingualLabel
 
 #: Names of the transport states, for officials.

@@ -9,8 +9,8 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 from uuid import UUID
 
-from axis.delivery.deadlines import LateThresholds
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.deadlines import LateThresholds
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.selection import OfficeSet
 
 

@@ -1,83 +1,23 @@
-"""Determine which packages of a document an office needs, has and waits for."""
+"""Determine whether an office still needs a failed package, and whether an update must wait."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.causes import EARLIER_VERSION_CAUSE
-from axis.delivery.document import Document, get_due_date, is_update
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import DocumentReader, RecipientState, find_due_date
-from axis.delivery.states import ENDED_STATES, OPEN_STATES, DeliveryState
-from axis.delivery.status_rules import ChangeKind, ChangeOutcome
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.document import get_due_date, is_update
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import ChangeKind, ChangeOutcome
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.causes import EARLIER_VERSION_CAUSE
+from axis.delivery.transport.states import ENDED_STATES, OPEN_STATES, DeliveryState
 from axis.envelope.values import BusinessType
 
 #: States of a delivery that is in a mailbox, and that the system has still to fetch.
 QUEUED_STATES: Final = frozenset({DeliveryState.ROUTED, DeliveryState.OFFERED})
 STALLED_STATES: Final = frozenset({DeliveryState.HELD, DeliveryState.PARKED})
-
-
-def list_current_packages(
-    documents: DocumentSet, document: Document, *, before: datetime, sets_due_date: bool = False
-) -> list[Package]:
-    """Return the packages, in order, that give a new recipient a document as it stood at a time.
-
-    The result is empty if no version had arrived. It may contain purged packages.
-    ``sets_due_date`` says that the office also gets a later package with a due date.
-    """
-    if not document.package_ids:
-        return []
-    packages = list_standing_packages(documents, document, before)
-    return select_current_packages(
-        documents, packages, document.list_recipient_changes(), sets_due_date=sets_due_date
-    )
-
-
-def list_standing_packages(
-    documents: DocumentSet, document: Document, at: datetime
-) -> list[Package]:
-    """Return the packages in force that had arrived by a time.
-
-    Without the original, readers show the first update as in force even after its own recall.
-    """
-
-    def is_recalled(package: Package) -> bool:
-        sent = documents.list_deliveries([package]) if document.is_stub else []
-        is_wanted = any(documents.get_address(delivery).is_wanted for delivery in sent)
-        return is_wanted and all(documents.is_withdrawn(documents.get_carrier(d)) for d in sent)
-
-    in_force = DocumentReader(documents, document).standing
-    return [p for p in in_force if p.received_at <= at and not is_recalled(p)]
-
-
-def select_current_packages(
-    documents: DocumentSet,
-    packages: Sequence[Package],
-    recipient_changes: Collection[UUID | None],
-    *,
-    sets_due_date: bool = False,
-) -> list[Package]:
-    """Return those of some packages that bring their latest text, due date and other changes."""
-    versions = list(filter(documents.has_content, packages))
-    clean = [index for index, p in enumerate(versions) if p.id not in documents.quarantined]
-    needed = versions[clean[-1] if clean else 0 :]
-    if not needed:
-        return []
-    due_on = None if sets_due_date else find_due_date(packages)
-    dated = [package for package in packages if due_on and get_due_date(package) == due_on]
-    skipped = {package.digest for package in packages if package.id in recipient_changes}
-    needed += [
-        package
-        for package in packages[packages.index(needed[-1]) + 1 :]
-        if package.digest not in skipped and get_due_date(package) in {None, due_on}
-    ]
-    if find_due_date(needed) != due_on and dated:
-        needed.append(dated[-1])
-    return [package for package in packages if package in needed]
 
 
 class VersionChain:

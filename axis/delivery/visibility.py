@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from uuid import UUID
 
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
 from axis.ledger.entry import StoredLedgerEntry
 
 

@@ -17,7 +17,7 @@ from importlib.util import module_from_spec
 from typing import TYPE_CHECKING, Final
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.sections import WorkdaySettings
 
 if TYPE_CHECKING:

@@ -11,6 +11,14 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress, OfficeState, to_micros
 
 
+def find_written_office(directory: Directory, code: str, at: datetime) -> str | None:
+    """Return the id of the office that a code names, or None for a group or an unknown code."""
+    try:
+        return directory.resolve(code, at).written_office_id
+    except (RecipientUnknownError, RecipientNotYetError):
+        return None
+
+
 def find_offices_for_code(directory: Directory, code: str, at: datetime) -> frozenset[str]:
     """Return the ids of the office with the given code and of its closed predecessors.
 
@@ -19,9 +27,7 @@ def find_offices_for_code(directory: Directory, code: str, at: datetime) -> froz
     The code of a closed office refers to that office, not to its successor. The result is empty if
     the code belongs to a group or to no office.
     """
-    try:
-        office_id = directory.resolve(code, at).written_office_id
-    except (RecipientUnknownError, RecipientNotYetError):
+    if (office_id := find_written_office(directory, code, at)) is None:
         return frozenset()
     return find_inherited_offices(directory, office_id, at) | {office_id}
 

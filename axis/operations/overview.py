@@ -16,17 +16,17 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import (
+from axis.delivery.model.values import Package
+from axis.delivery.transport.causes import (
     DELIVERY_CAUSES,
     FAILED_LINK_CAUSES,
     FAILURE_CAUSES,
     LinkCause,
     UnroutedCause,
 )
-from axis.delivery.deadlines import LateThresholds
-from axis.delivery.reach import SystemReachability
-from axis.delivery.values import Package
+from axis.delivery.transport.deadlines import LateThresholds
 from axis.directory.placement import list_own_office_ids
+from axis.directory.reach import SystemReachability
 from axis.directory.scope import ProvinceScope
 from axis.directory.selection import build_office_set
 from axis.directory.snapshot import Directory

@@ -9,7 +9,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.agents import AgentReport
+from axis.directory.agents import AgentReport
 from axis.errors import AxisError
 from axis.store.bulk import build_upsert
 from axis.store.tables.access import (

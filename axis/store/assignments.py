@@ -15,8 +15,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import DeliveryState
-from axis.delivery.tasks import COMPLETED_STATUS
+from axis.delivery.tasks.derivation import COMPLETED_STATUS
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.types.rules import MessageTypeRules, RankingRules
 from axis.store.directory import find_successors
 from axis.store.reports import build_arrival_filter

@@ -10,7 +10,7 @@ from datetime import date, datetime, time
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.tasks import OfficeTask, count_document_outcomes
+from axis.delivery.tasks.derivation import OfficeTask, count_document_outcomes
 from axis.store.reports import build_incoming_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 

@@ -9,8 +9,8 @@ from typing import Any, Final, NamedTuple
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import SYSTEM_HEALTH
 from axis.store.tables.detached_attachments import PART

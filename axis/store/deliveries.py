@@ -10,10 +10,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import OPEN_STATES, DeliveryState
-from axis.delivery.status_rules import REGISTERED_STATUSES
-from axis.delivery.values import Delivery, DeliveryWithBody
+from axis.delivery.model.status_rules import REGISTERED_STATUSES
+from axis.delivery.model.values import Delivery, DeliveryWithBody
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import OPEN_STATES, DeliveryState
 from axis.store.bulk import (
     MARK_OFFERED_SQL,
     InsertBatch,
@@ -104,6 +104,7 @@ _MUTABLE_COLUMNS: Final = {
     "status_code": "text",
     "tries": "int2",
     "last_entry": "uuid",
+    "redirect_of": "uuid",
     "carried_by": "uuid",
     "doubt": "text",
     "downloads": "int2",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.model.change_set import DeliveryChanges
 from axis.store.deliveries import insert_deliveries, save_deliveries
 from axis.store.documents import save_documents
 from axis.store.ledger import append_ledger_entries

@@ -10,9 +10,9 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from axis.delivery.deadlines import LateThresholds
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.deadlines import LateThresholds
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filter
 from axis.store.delivery_filter import (
     DeliveryFilter,

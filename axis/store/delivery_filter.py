@@ -10,16 +10,16 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import QUEUE_REJECTS_CAUSE, UNREPORTED_FAILURE_CAUSE, LinkCause
-from axis.delivery.deadlines import LateThresholds
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.national.records import CLOSED_HELD_STATES, HeldState
-from axis.delivery.selection import Selection
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import (
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import (
     STOPPING_CHANGE_KINDS,
 )
+from axis.delivery.national.records import CLOSED_HELD_STATES, HeldState
+from axis.delivery.selection import Selection
+from axis.delivery.transport.causes import QUEUE_REJECTS_CAUSE, UNREPORTED_FAILURE_CAUSE, LinkCause
+from axis.delivery.transport.deadlines import LateThresholds
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.versions import index_version_chains
 from axis.store.bulk import is_postgresql
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filter, row_to_delivery
@@ -74,7 +74,7 @@ class DeliveryFilter:
     address: str | None = None  #: OrganId as written, or another code of the receiving office
     states: tuple[DeliveryState, ...] = ()
     office_ids: tuple[str, ...] = ()  #: the receiving offices
-    cause: str | None = None  #: a key of CAUSES or WAITING in axis.delivery.causes
+    cause: str | None = None  #: a key of CAUSES or WAITING in axis.delivery.transport.causes
     package_id: UUID | None = None
     document: str | None = None  #: DocumentId or number/notation
     before: datetime | None = None  #: routed before this time

@@ -10,12 +10,12 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import (
+from axis.delivery.model.status_rules import (
     UNANSWERED_OUTCOMES,
     ChangeKind,
 )
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.states import DeliveryState
 from axis.store.deliveries import row_to_delivery
 from axis.store.delivery_filter import (
     DeliveryFilter,

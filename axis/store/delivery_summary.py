@@ -7,8 +7,8 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.deadlines import LateThresholds
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.deadlines import LateThresholds
+from axis.delivery.transport.states import DeliveryState
 from axis.store.delivery_filter import (
     DeliveryFilter,
     FailureScope,

@@ -9,7 +9,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.delivery.visibility import DocumentScope
 from axis.formats.spelling import (
     MAX_QUERY_WORDS,

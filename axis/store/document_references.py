@@ -9,8 +9,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document import is_real_document_number
-from axis.delivery.status_rules import SENDER_STATUSES
+from axis.delivery.model.document import is_real_document_number
+from axis.delivery.model.status_rules import SENDER_STATUSES
 from axis.formats.spelling import list_spelling_variants
 from axis.store.bulk import is_postgresql, run_frequent_statement
 from axis.store.tables.delivery import DELIVERY, PACKAGE

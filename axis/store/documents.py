@@ -11,8 +11,8 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.document import (
+from axis.delivery.model.change_set import DeliveryChanges
+from axis.delivery.model.document import (
     Document,
     Recipient,
     RecipientAddress,
@@ -20,9 +20,11 @@ from axis.delivery.document import (
     is_recall,
     is_update,
 )
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.status_rules import REFUSED_STATUS, SENDER_STATUSES, ChangeKind
-from axis.delivery.values import Delivery
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.ids import derive_delivery_id
+from axis.delivery.model.status_rules import REFUSED_STATUS, SENDER_STATUSES
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.values import BusinessType
 from axis.store.attachments import filter_quarantined_packages
 from axis.store.bulk import InsertBatch, build_upsert, insert_batches, insert_rows, prefer_indexes
@@ -31,9 +33,11 @@ from axis.store.ledger import find_attachment_digests
 from axis.store.packages import find_packages
 from axis.store.requests import row_to_request
 from axis.store.retention import filter_purged_packages
+from axis.store.statements import load_statements, save_statements
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.documents import DOCUMENT, DOCUMENT_LINK, RECIPIENT
+from axis.store.visibility import build_id_filter
 from axis.structs import prepare_struct_type
 
 _DOCUMENT_COLUMNS: Final = {
@@ -129,18 +133,19 @@ def load_document_set(
         if document.id in documents.packages:
             document.package_ids.insert(0, document.id)
         documents.load_document(document)
-    documents.loaded_addresses = None if scope.offices is None else scope.addresses
+    documents.is_partial = scope.offices is not None
     package_ids = list(documents.packages)
     deliveries = _select_deliveries(connection, package_ids, scope)
     if is_deep:
-        deliveries = _load_requests(connection, documents, deliveries, scope)
-        offices = scope.offices and scope.offices | {d.office_id for d in deliveries}
-        _load_recipients(connection, found, offices)
-        _load_deciding_packages(connection, documents)
-        take_backs = {
-            r.package_id for r in documents.iter_requests() if r.kind is ChangeKind.TAKE_BACK
-        }
-        if take_backs := take_backs.difference(package_ids):
+        if scope.offices is not None:
+            deliveries, scope = _complete_addresses(connection, package_ids, deliveries, scope)
+        _load_requests(connection, documents, deliveries, scope)
+        _load_recipients(connection, documents, scope.offices)
+        is_changed = len(package_ids) > len(found) or any(documents.iter_requests())
+        if found and (is_changed or scope.is_locked):
+            codes = {d.address for d in deliveries} if documents.is_partial else None
+            load_statements(connection, found, codes)
+        if take_backs := _load_deciding_packages(connection, documents):
             deliveries += _select_deliveries(connection, take_backs, scope)
         _load_contents(connection, documents, is_event=is_event)
     documents.load_deliveries(sorted(deliveries, key=lambda delivery: delivery.position))
@@ -201,9 +206,29 @@ def _select_deliveries(
         conditions = [c.office_id.in_(scope.offices)]
         if scope.addresses:
             conditions += [c.address.in_(scope.addresses), c.redirect_of.is_not(None)]
-        query = query.where(sa.or_(*conditions, *([c.id.in_(ids)] if ids else [])))
+        query = query.where(sa.or_(*conditions, *([build_id_filter(c.id, ids)] if ids else [])))
     rows = connection.execute(query.with_for_update() if scope.is_locked else query)
     return [row_to_delivery(row) for row in rows]
+
+
+def _complete_addresses(
+    connection: sa.Connection, package_ids: list[UUID], deliveries: list[Delivery], scope: LoadScope
+) -> tuple[list[Delivery], LoadScope]:
+    """Add the other deliveries to the same addresses and offices, and return that scope."""
+    tried = set[UUID]()
+    while True:
+        tried.update(delivery.id for delivery in deliveries)
+        codes = {delivery.address for delivery in deliveries}
+        ids = {derive_delivery_id(key, code) for key in package_ids for code in codes}
+        ids.update(delivery.redirect_of for delivery in deliveries if delivery.redirect_of)
+        offices = frozenset(d.office_id for d in deliveries).union(scope.offices or ())
+        moved = (d for d in deliveries if d.state is DeliveryState.REDIRECTED and not d.carried_by)
+        addresses = scope.addresses.union(delivery.address for delivery in moved)
+        wider = replace(scope, offices=offices, addresses=addresses)
+        if wider == scope and ids <= tried:
+            return deliveries, scope
+        scope, tried = wider, tried | ids
+        deliveries = _select_deliveries(connection, package_ids, scope, ids)
 
 
 def _load_requests(
@@ -211,37 +236,29 @@ def _load_requests(
     documents: DocumentSet,
     deliveries: list[Delivery],
     scope: LoadScope,
-) -> list[Delivery]:
-    """Load the requests, and return the deliveries with any others that the rules then need."""
-    c, package_ids = CHANGE_REQUEST.c, list(documents.packages)
-    query = sa.select(CHANGE_REQUEST).where(c.target_package_id.in_(package_ids))
-    if scope.offices is None:
-        documents.load_requests(map(row_to_request, connection.execute(query)))
-        return deliveries
-    offices = scope.offices | {delivery.office_id for delivery in deliveries}
-    at_offices = sa.select(DELIVERY.c.id).where(
-        DELIVERY.c.package_id.in_(package_ids), DELIVERY.c.office_id.in_(offices)
-    )
-    query = query.where(c.office_id.in_(offices) | c.delivery_id.in_(at_offices))
+) -> None:
+    c = CHANGE_REQUEST.c
+    query = sa.select(CHANGE_REQUEST).where(c.target_package_id.in_(list(documents.packages)))
+    if scope.offices is not None:
+        query = query.where(build_id_filter(c.delivery_id, [d.id for d in deliveries]))
     documents.load_requests(map(row_to_request, connection.execute(query)))
-    needed = {request.delivery_id for request in documents.iter_requests()}
-    if offices == scope.offices and needed <= {delivery.id for delivery in deliveries}:
-        return deliveries
-    return _select_deliveries(connection, package_ids, replace(scope, offices=offices), needed)
 
 
 def _load_recipients(
-    connection: sa.Connection, found: dict[UUID, Document], offices: Collection[str] | None
+    connection: sa.Connection, documents: DocumentSet, offices: Collection[str] | None
 ) -> None:
-    query = sa.select(RECIPIENT).where(RECIPIENT.c.document_id.in_(found))
+    query = sa.select(RECIPIENT).where(RECIPIENT.c.document_id.in_(documents.documents))
     if offices is not None:
         query = query.where(RECIPIENT.c.office_id.in_(offices))
     for document_id, office_id, addresses in connection.execute(query):
         recipient = Recipient(office_id, decode_addresses(addresses))
-        found[document_id].recipients[office_id] = recipient
+        documents.documents[document_id].recipients[office_id] = recipient
+        documents.load_former_fetches(office_id, recipient.addresses)
 
 
-def load_former_fetches(connection: sa.Connection, documents: DocumentSet) -> None:
+def load_former_fetches(
+    connection: sa.Connection, documents: DocumentSet, offices: Collection[str]
+) -> None:
     """Load when offices got the packages that they must fetch again, without locking documents.
 
     These times change only together with their deliveries, which the caller has locked.
@@ -249,17 +266,11 @@ def load_former_fetches(connection: sa.Connection, documents: DocumentSet) -> No
     deliveries, c = documents.list_deliveries(documents.packages.values()), RECIPIENT.c
     if unfetched := [delivery for delivery in deliveries if delivery.fetched_at is None]:
         owners = find_owner_ids(connection, {delivery.package_id for delivery in unfetched})
-        keys = {(delivery.office_id, delivery.id) for delivery in unfetched}
         query = sa.select(c.office_id, c.addresses).where(
-            c.document_id.in_(set(owners.values())), c.office_id.in_({key[0] for key in keys})
+            c.document_id.in_(set(owners.values())), c.office_id.in_(offices)
         )
-        documents.former_fetches = {
-            key: at
-            for office_id, addresses in connection.execute(query)
-            for address in decode_addresses(addresses)
-            for key, at in address.former_fetches
-            if (office_id, key) in keys
-        }
+        for office_id, addresses in connection.execute(query):
+            documents.load_former_fetches(office_id, decode_addresses(addresses))
 
 
 def decode_addresses(text: str) -> tuple[RecipientAddress, ...]:
@@ -268,16 +279,16 @@ def decode_addresses(text: str) -> tuple[RecipientAddress, ...]:
     return addresses
 
 
-def _load_deciding_packages(connection: sa.Connection, documents: DocumentSet) -> None:
-    """Load the statuses that have made or answered requests."""
-    ids = {
-        key
-        for request in documents.iter_requests()
-        for key in (request.package_id, request.answer_package_id)
-        if key is not None and key not in documents.packages
-    }
-    if ids:
-        documents.packages |= find_packages(connection, ids)
+def _load_deciding_packages(connection: sa.Connection, documents: DocumentSet) -> list[UUID]:
+    """Load the statuses that have made or answered requests, and return the statuses 13."""
+    ids = {key for r in documents.iter_requests() for key in (r.package_id, r.answer_package_id)}
+    ids.update(
+        s.package_id for document in documents.documents.values() for s in document.statements
+    )
+    missing = [key for key in ids if key is not None and key not in documents.packages]
+    found = find_packages(connection, missing) if missing else {}
+    documents.packages |= found
+    return [key for key, package in found.items() if package.status_code in SENDER_STATUSES]
 
 
 def _load_contents(connection: sa.Connection, documents: DocumentSet, *, is_event: bool) -> None:
@@ -299,7 +310,6 @@ def load_history(connection: sa.Connection, documents: DocumentSet) -> None:
     if recalls := [key for key in package_ids if is_recall(documents.packages[key])]:
         query = sa.select(c.package_id).where(c.package_id.in_(recalls)).group_by(c.package_id)
         documents.shared_changes.update(connection.scalars(query.having(sa.func.count() > 1)))
-    documents.has_history = True
 
 
 def load_refusal_times(
@@ -337,6 +347,7 @@ def save_documents(connection: sa.Connection, changes: DeliveryChanges) -> None:
     for stub in changes.filled_stubs.values():
         values = {name: getattr(stub, name) for name in _DOCUMENT_COLUMNS}
         connection.execute(sa.update(DOCUMENT).where(DOCUMENT.c.id == stub.id).values(values))
+    save_statements(connection, changes.statements)
     insert_rows(connection, DOCUMENT_LINK, [link._asdict() for link in changes.links])
     _save_recipients(
         connection, ((key, item) for (key, _), item in changes.recipients.items() if key not in new)

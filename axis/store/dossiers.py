@@ -18,8 +18,8 @@ from axis.delivery.dossiers import (
     RecordedCall,
     to_dossier_key,
 )
-from axis.delivery.states import ENDED_STATES, DeliveryState
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
+from axis.delivery.transport.states import ENDED_STATES, DeliveryState
 from axis.envelope.basics import PORTAL_CALL_TYPE
 from axis.store.bulk import insert_rows
 from axis.store.deliveries import UNFINISHED_STATE_VALUES

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import QUEUE_CAUSES
+from axis.delivery.transport.causes import QUEUE_CAUSES
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.settings import SchedulerSettings
 from axis.store.scheduler import MAX_CLOCK_LEAD

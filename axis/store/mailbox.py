@@ -9,10 +9,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.model.values import Delivery, ListedDelivery
 from axis.delivery.selection import Selection
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery, ListedDelivery
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.store.deliveries import OPEN_STATE_VALUES, row_to_delivery
 from axis.store.selection import list_delivery_conditions
 from axis.store.tables.delivery import DELIVERY, PACKAGE

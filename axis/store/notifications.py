@@ -11,9 +11,9 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery, ListedDelivery, Package
+from axis.delivery.model.values import Delivery, ListedDelivery, Package
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.values import ReceiveMethod, SystemState
 from axis.store.deliveries import OPEN_STATE_VALUES, row_to_delivery
 from axis.store.mailbox import IS_SERVED, MAILBOX_COLUMNS, row_to_listed_delivery

@@ -13,7 +13,7 @@ from zlib import crc32
 
 import sqlalchemy as sa
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.delivery.visibility import DocumentScope
 from axis.directory.codes import list_code_spellings
 from axis.errors import ErrorLocation, FaultCategory, Refusal

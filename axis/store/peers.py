@@ -14,9 +14,9 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import LinkCause
-from axis.delivery.states import OPEN_STATES, DeliveryState
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.causes import LinkCause
+from axis.delivery.transport.states import OPEN_STATES, DeliveryState
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, row_to_delivery
 from axis.store.packages import row_to_package
 from axis.store.scheduler import build_due_filter

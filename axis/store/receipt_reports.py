@@ -9,8 +9,8 @@ from typing import Any, Final, NamedTuple
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import list_receiver_statuses
+from axis.delivery.model.status_rules import list_receiver_statuses
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.values import BusinessType
 from axis.store.bulk import is_postgresql
 from axis.store.reports import build_arrival_filter, build_routed_filter, build_seconds_between

@@ -12,10 +12,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.deadlines import LateThresholds
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS
-from axis.delivery.values import Delivery
+from axis.delivery.model.status_rules import REFUSED_STATUS
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.deadlines import LateThresholds
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.store.deliveries import row_to_delivery
 from axis.store.search import DeliveryGroup

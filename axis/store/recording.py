@@ -8,8 +8,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document import Document
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.document import Document
+from axis.delivery.model.values import Delivery, Package
 from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.values import BusinessType
 from axis.ledger.entry import SealedLedgerEntry

@@ -10,11 +10,11 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import UNKNOWN_RECEPTION_CAUSE
-from axis.delivery.restores import REPAIR_FACT, REPAIR_PERIOD, LostPeriod
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ChangeOutcome
-from axis.delivery.values import Package
+from axis.delivery.model.restores import REPAIR_FACT, REPAIR_PERIOD, LostPeriod
+from axis.delivery.model.status_rules import ChangeOutcome
+from axis.delivery.model.values import Package
+from axis.delivery.transport.causes import UNKNOWN_RECEPTION_CAUSE
+from axis.delivery.transport.states import DeliveryState
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.gap import GapStatement, read_gap
 from axis.ledger.logs import get_segment

@@ -8,8 +8,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.lanes import PriorityLane
 from axis.store.bulk import build_upsert
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filter, row_to_delivery
 from axis.store.tables.delivery import DELIVERY

@@ -10,9 +10,9 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import EXPIRED_PARKED_CAUSE, UNREACHED_LINK_CAUSES
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.transport.causes import EXPIRED_PARKED_CAUSE, UNREACHED_LINK_CAUSES
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import OPEN_STATES, DeliveryState
 from axis.store.bulk import build_upsert
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.statistics import BUCKET_BOUNDS_S, SLOWEST_BUCKET

@@ -9,7 +9,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.status_rules import (
+from axis.delivery.model.status_rules import (
     ChangeKind,
     ChangeOutcome,
     ChangeRequestRecord,

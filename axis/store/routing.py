@@ -9,9 +9,9 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.rerouting import MISDELIVERED_STATES
-from axis.delivery.routing import RoutingFacts
-from axis.delivery.values import Delivery
+from axis.delivery.model.status_rules import ANSWER_STATUSES
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.routing import RoutingFacts
 from axis.store.deliveries import row_to_delivery
 from axis.store.documents import decode_addresses, find_owner_ids
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -40,18 +40,17 @@ def load_routing_facts(
     )
     for key, addresses in connection.execute(recipients):
         subunits[key] |= {a.code: a.subunit for a in decode_addresses(addresses) if a.subunit}
-    request, asked = CHANGE_REQUEST.c, defaultdict[UUID, dict[str, bool]](dict)
-    own_copies = sa.func.count(DELIVERY.c.fetched_at).filter(
-        DELIVERY.c.office_id == request.office_id
-    )
+    request, target = CHANGE_REQUEST.c, DELIVERY.c
+    asked = defaultdict[UUID, dict[tuple[str, str], bool]](dict)
+    place = request.package_id, target.address, target.office_id
     requests = (
-        sa.select(request.package_id, request.office_id, own_copies)
-        .join(DELIVERY, DELIVERY.c.id == request.delivery_id)
+        sa.select(*place, sa.func.count(target.fetched_at))
+        .join(DELIVERY, target.id == request.delivery_id)
         .where(request.package_id.in_(ids))
-        .group_by(request.package_id, request.office_id)
+        .group_by(*place)
     )
-    for package_id, office_id, fetched in connection.execute(requests):
-        asked[package_id][office_id] = fetched > 0
+    for package_id, address, office_id, fetched in connection.execute(requests):
+        asked[package_id][address, office_id] = fetched > 0
     c = PACKAGE.c
     packages = sa.select(c.id, c.document_type).where(c.id.in_(ids))
     return {
@@ -65,7 +64,7 @@ def load_routing_facts(
 def list_deliveries_under_revoked_changes(
     connection: sa.Connection, *, revoked_after: datetime, routed_after: datetime
 ) -> list[Delivery]:
-    """Return the fetched or failed deliveries that a recently revoked change may have routed."""
+    """Return the deliveries that a recently revoked change may have routed, stopped or answered."""
     change = DIRECTORY_CHANGE.c
     query = sa.select(change.version).where(
         change.kind == "revoke", change.recorded_at > revoked_after
@@ -86,12 +85,17 @@ def list_deliveries_under_revoked_changes(
     ]
     if not retired:
         return []
-    c = DELIVERY.c
+    c, since = DELIVERY.c, min(recorded_at for _, recorded_at in retired)
+    offices = {office_id for office_id, _ in retired}
+    is_there = build_membership_filter(c.office_id, offices) & (
+        sa.func.coalesce(c.ended_at, c.fetched_at, c.routed_at) >= since
+    )
+    answered = sa.select(PACKAGE.c.about_delivery_id).where(
+        PACKAGE.c.decided_at >= since,
+        PACKAGE.c.status_code.in_(sorted(ANSWER_STATUSES)),
+        build_membership_filter(PACKAGE.c.sender_office, offices),
+    )
     deliveries = sa.select(DELIVERY).where(
-        c.routed_at > routed_after,
-        sa.func.coalesce(c.ended_at, c.fetched_at)
-        >= min(recorded_at for _, recorded_at in retired),
-        build_membership_filter(c.office_id, {office_id for office_id, _ in retired}),
-        c.state.in_(sorted(state.value for state in MISDELIVERED_STATES)),
+        c.routed_at > routed_after, is_there | c.id.in_(answered)
     )
     return [row_to_delivery(row) for row in connection.execute(deliveries.order_by(c.routed_at))]

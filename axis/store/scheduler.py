@@ -8,10 +8,10 @@ from typing import Any, Final, NamedTuple
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import MAX_RETRY_DELAY
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.backoff import MAX_RETRY_DELAY
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, row_to_delivery
 from axis.store.tables.attachments import PACKAGE_ATTACHMENT
 from axis.store.tables.delivery import DELIVERY, PACKAGE

@@ -16,9 +16,9 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.model.status_rules import REFUSED_STATUS
 from axis.delivery.selection import SelectedState, Selection
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
 from axis.directory.selection import OfficeSet
 from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words

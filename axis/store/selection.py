@@ -12,12 +12,12 @@ from typing import Any, Final, NamedTuple
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import SUPERSEDED_CAUSE, LinkCause
-from axis.delivery.deadlines import LateThresholds
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.model.status_rules import REFUSED_STATUS, ChangeKind
 from axis.delivery.selection import TRANSPORT_STATES, SelectedState, Selection
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind
+from axis.delivery.transport.causes import SUPERSEDED_CAUSE, LinkCause
+from axis.delivery.transport.deadlines import LateThresholds
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
 from axis.directory.selection import OfficeSet
 from axis.store.deliveries import OPEN_STATE_VALUES, UNFINISHED_STATE_VALUES

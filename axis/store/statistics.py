@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
-from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.console import BACKLOG, TRAFFIC, TRAFFIC_HOUR

@@ -9,10 +9,10 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import NotificationHealth
-from axis.delivery.reach import LastSystemActivity
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.backoff import NotificationHealth
+from axis.delivery.transport.states import DeliveryState
+from axis.directory.reach import LastSystemActivity
 from axis.directory.records import build_system_from_fact
 from axis.directory.values import (
     QUEUED_RECEIVE_METHODS,

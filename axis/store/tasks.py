@@ -11,12 +11,12 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document import parse_issue_date
-from axis.delivery.replies import build_number_name
-from axis.delivery.rewinding import ReportedStatus
-from axis.delivery.status_rules import list_receiver_statuses
-from axis.delivery.task_replies import Namesake
-from axis.delivery.tasks import COMPLETED_STATUS, OfficeTask
+from axis.delivery.model.document import parse_issue_date
+from axis.delivery.model.status_rules import list_receiver_statuses
+from axis.delivery.tasks.citations import build_number_name
+from axis.delivery.tasks.derivation import COMPLETED_STATUS, OfficeTask
+from axis.delivery.tasks.replies import Namesake
+from axis.delivery.tasks.rewinding import ReportedStatus
 from axis.envelope.values import BusinessType
 from axis.store.bulk import is_postgresql, prefer_indexes
 from axis.store.reports import build_arrival_filter

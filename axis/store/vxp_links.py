@@ -11,9 +11,9 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.causes import LinkCause
+from axis.delivery.model.values import Package
 from axis.delivery.national.records import CLOSED_HELD_STATES, HeldItem, HeldState, SendRecord
-from axis.delivery.values import Package
+from axis.delivery.transport.causes import LinkCause
 from axis.errors import Refusal
 from axis.store.bulk import upsert_rows
 from axis.store.tables.delivery import DELIVERY, PACKAGE

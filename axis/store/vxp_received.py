@@ -12,7 +12,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis.delivery.national.records import OfficeCopy, ReceivedItem
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import Refusal
 from axis.store.bulk import upsert_rows
 from axis.store.deliveries import UNFINISHED_STATE_VALUES

@@ -6,7 +6,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.store.delivery_filter import DeliveryFilter, build_delivery_conditions
 from axis.store.packages import row_to_package
 from axis.store.tables.delivery import DELIVERY, PACKAGE

@@ -10,8 +10,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import NotificationHealth
-from axis.delivery.values import ListedDelivery
+from axis.delivery.model.values import ListedDelivery
+from axis.delivery.transport.backoff import NotificationHealth
 from axis.store.bulk import build_upsert
 from axis.store.deliveries import OPEN_STATE_VALUES
 from axis.store.notifications import filter_open_deliveries

@@ -37,8 +37,8 @@ from axis.broker.topology import (
     declare_topology,
     get_system_queue,
 )
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import AxisError
 from tests.support.ports import REFUSING
 

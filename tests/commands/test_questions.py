@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from axis.commands import search, status
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.envelope.values import BusinessInfo, BusinessType
 from axis.services.accounts import os_account
 from axis.store.access_log import list_access_log_entries

@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from axis.delivery.causes import describe_reason
 from axis.delivery.labels import REQUEST_OUTCOME_LABELS
+from axis.delivery.transport.causes import describe_reason
 from axis.envelope.values import BusinessType
 from tests.adapters.agent.exchanges import build_change, sign, submit
 from tests.support.commands import axis_command

@@ -19,7 +19,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from axis.commands.support.output import add_output_format_options, print_rows
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.change import DirectoryFacts
 from axis.directory.exporting import export_offices
 from axis.directory.importing import plan_office_import

@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter, find_deliveries
 from axis.store.delivery_counts import count_by_cause
 from axis.store.delivery_search import select_deliveries

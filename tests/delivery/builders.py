@@ -17,9 +17,9 @@ from uuid import UUID
 
 import pytest
 
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.directory import values as facts
 from axis.directory.change import DirectoryFacts
 from axis.directory.groups import OfficeGroups

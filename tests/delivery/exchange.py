@@ -14,26 +14,26 @@ from uuid import UUID
 from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.change_targets import list_changed_names
-from axis.delivery.document import Document, RecipientAddress
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import PackageResubmissions, process_event
-from axis.delivery.ids import derive_delivery_id, derive_package_id
-from axis.delivery.operator_actions import ActionContext, ActionRequest, redirect_delivery
-from axis.delivery.planner import plan_deliveries
-from axis.delivery.rerouting import find_current_route, reroute_delivery
-from axis.delivery.resubmission import Resubmission
-from axis.delivery.routing import NO_ROUTING_FACTS
-from axis.delivery.states import OPEN_STATES, DeliveryEvent, OperatorAction
-from axis.delivery.status_rules import ChangeRequestRecord
-from axis.delivery.statuses import (
+from axis.delivery.matching.change_targets import list_changed_names
+from axis.delivery.matching.statuses import (
     StatusMatch,
     list_status_references,
     match_status,
 )
-from axis.delivery.transitions import apply_event
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.change_set import DeliveryChanges
+from axis.delivery.model.document import Document, RecipientAddress
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.ids import derive_delivery_id, derive_package_id
+from axis.delivery.model.status_rules import ChangeRequestRecord
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.planning.planner import plan_deliveries
+from axis.delivery.planning.resubmission import Resubmission
+from axis.delivery.transport.operator_actions import ActionContext, ActionRequest, redirect_delivery
+from axis.delivery.transport.rerouting import find_current_route, reroute_delivery
+from axis.delivery.transport.routing import NO_ROUTING_FACTS
+from axis.delivery.transport.states import OPEN_STATES, DeliveryEvent, OperatorAction
+from axis.delivery.transport.transitions import apply_event
 from axis.envelope.limits import PackageLimits
 from axis.envelope.values import Envelope
 from axis.errors import AxisError
@@ -213,6 +213,7 @@ class Exchange:
 
     def load(self) -> DocumentSet:
         documents = DocumentSet(SEALER)
+        documents.directory = self.directory
         for document in self.documents.values():
             documents.load_document(_copy_document(document))
         for package in self.packages.values():
@@ -278,6 +279,14 @@ class Exchange:
         for (key, office_id), recipient in changes.recipients.items():
             assert recipient.office_id == office_id
             self.documents[key].recipients[office_id] = recipient
+        for (key, _), statement in changes.statements.items():
+            stored = self.documents[key]
+            stored.statements = (
+                *(s for s in stored.statements if s.key != statement.key),
+                statement,
+            )
+        for document in (*self.documents.values(), *documents.documents.values()):
+            document.statements = tuple(sorted(document.statements, key=lambda s: s.place))
         assert self.documents == documents.documents
         for key, office_id in changes.recipients:
             if not self.documents[key].recipients[office_id].addresses:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from axis.delivery.status_rules import ANSWER_RULES, STATUS_RULES, StatusEffect
+from axis.delivery.model.status_rules import ANSWER_RULES, STATUS_RULES, StatusEffect
 from tests.support.paths import CHECKOUT
 
 PAGE = CHECKOUT / "docs" / "reference" / "delivery.md"

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
-from axis.delivery.change_requests import request_change
 from axis.delivery.forwarding import (
     PeerDeliveryReport,
     apply_peer_outcome,
@@ -13,7 +14,6 @@ from axis.delivery.forwarding import (
     is_being_withdrawn,
     list_blocked_deliveries,
 )
-from axis.delivery.status_rules import ChangeKind
 from tests.delivery.builders import describe_entry, document, recall, replacement, status, update
 
 
@@ -173,5 +173,6 @@ def test_an_update_and_the_document_that_it_changes_never_wait_for_each_other(ex
     original, change = exchange.send(document("A")), exchange.send(update("A", add="P"))
     first, second = (exchange.get(package, "P").id for package in (original, change))
     documents = exchange.load()
-    request_change(documents, first, kind=ChangeKind.UPDATE, by_package=change.id, now=exchange.now)
+    (request,) = exchange.list_requests(change)
+    documents.load_requests([replace(request, delivery_id=first, office_id="p")])
     assert list_blocked_deliveries(documents, {first, second}) == {second}

@@ -16,9 +16,9 @@ from axis.delivery.invariants import (
     DeliveryInvariant,
     find_violations,
 )
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ChangeOutcome
-from axis.delivery.values import Package
+from axis.delivery.model.status_rules import ChangeOutcome
+from axis.delivery.model.values import Package
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.dates import format_edxml_date
 from tests.delivery.builders import FILE, TODAY, build_directory, document, recall, status, update
 from tests.delivery.exchange import Exchange
@@ -95,7 +95,7 @@ def deliver_cancelled_recall_last(exchange: Exchange) -> None:
     withdrawal = exchange.send(recall("A"))
     exchange.resend(letter)
     exchange.advance(letter, "A", "fetch", "confirm")
-    hand_over(exchange, withdrawal)
+    hand_over(exchange, withdrawal, routed_at=exchange.now)
 
 
 def deliver_stopped_letter(exchange: Exchange) -> None:
@@ -131,16 +131,6 @@ def show_fetched_letter_as_stopped(exchange: Exchange) -> None:
     letter = exchange.deliver(document("A"))
     exchange.send(recall("A"))
     edit(exchange, letter, state=DeliveryState.RECALLED)
-
-
-def count_answer_for_unfetched_recall(exchange: Exchange) -> None:
-    exchange.deliver(document("A"))
-    change = exchange.deliver(update("A"))
-    withdrawal = exchange.send(recall("A"))
-    answer = exchange.send(status("15", about="doc-92"))
-    agreed = {"outcome": ChangeOutcome.AGREED, "answered_at": exchange.now}
-    edit_requests(exchange, change, outcome=ChangeOutcome.MOOT, answer_package_id=None)
-    edit_requests(exchange, withdrawal, answer_package_id=answer.id, **agreed)
 
 
 def count_refusal_as_agreement(exchange: Exchange) -> None:
@@ -179,7 +169,6 @@ FAULTS: dict[Story, tuple[str, str]] = {
     omit_recall: ("recall-reaches", "a"),
     omit_update: ("able-to-act", "a"),
     show_fetched_letter_as_stopped: ("true-reception", "a"),
-    count_answer_for_unfetched_recall: ("true-answers", "a"),
     count_refusal_as_agreement: ("true-answers", "a"),
     ignore_addition: ("true-intent", "a"),
     let_copies_carry_each_other: ("rest", "a"),

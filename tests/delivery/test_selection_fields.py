@@ -8,9 +8,9 @@ from uuid import uuid4
 
 import pytest
 
-from axis.delivery.causes import UnroutedCause
-from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.selection import SelectedState, Selection
+from axis.delivery.transport.causes import UnroutedCause
+from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.directory.selection import OfficeSet
 from axis.services.audit.rows import ExportFilter
 from axis.services.search.unrouted import UnroutedPackage

@@ -11,10 +11,10 @@ import pytest
 from axis.delivery.document_state import derive_document_state
 from axis.delivery.forwarding import list_blocked_deliveries
 from axis.delivery.invariants import find_violations
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.mailboxes import list_mailbox
-from axis.delivery.states import DeliveryEvent
-from axis.delivery.transitions import apply_event
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.mailboxes import list_mailbox
+from axis.delivery.transport.states import DeliveryEvent
+from axis.delivery.transport.transitions import apply_event
 from axis.delivery.versions import index_version_chains
 from axis.envelope.dates import format_edxml_date
 from axis.errors import AxisError

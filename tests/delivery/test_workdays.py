@@ -8,8 +8,8 @@ import holidays
 import pytest
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.deadlines import DeliveryDeadlines
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.deadlines import DeliveryDeadlines
+from axis.delivery.transport.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline, is_sent_late
 from axis.settings import parse_settings
 

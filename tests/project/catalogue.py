@@ -23,8 +23,8 @@ from babel.messages.pofile import read_po, write_po
 from axis.commands.support.confirmation import CONFIRMATION_WARNINGS
 from axis.commands.support.language import GETTEXT_DOMAIN, LOCALE_FOLDER, iter_help_texts
 from axis.commands.support.output import humanize_identifier
-from axis.delivery import states
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport import states
+from axis.delivery.transport.lanes import PriorityLane
 from axis.directory import values
 from axis.directory.column_names import OFFICE_COLUMNS, PLAN_COLUMNS
 from axis.envelope.types.registry import TypeVersionState

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from axis.delivery.causes import DELIVERY_CAUSES, RESPONSIBLE_PARTY_NAMES
-from axis.delivery.states import TRANSITIONS, DeliveryEvent
+from axis.delivery.transport.causes import DELIVERY_CAUSES, RESPONSIBLE_PARTY_NAMES
+from axis.delivery.transport.states import TRANSITIONS, DeliveryEvent
 from axis.metrics import PROCESS_METRICS, SCRAPE_TIME_METRICS, MetricDefinition
 from axis.operations.doctor.checks import ALL_CHECKS
 from axis.services.reports.columns import COLUMN_GROUPS, DAILY_COLUMNS

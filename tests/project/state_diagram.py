@@ -6,7 +6,7 @@ import textwrap
 from collections import defaultdict
 from collections.abc import Iterator
 
-from axis.delivery.states import FINAL_STATES, TRANSITIONS, DeliveryEvent, DeliveryState
+from axis.delivery.transport.states import FINAL_STATES, TRANSITIONS, DeliveryEvent, DeliveryState
 
 OPEN = [state for state in DeliveryState if state not in FINAL_STATES]
 FINAL = [state for state in DeliveryState if state in FINAL_STATES]

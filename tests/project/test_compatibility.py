@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
+import ast
 import dataclasses
 import importlib
 import inspect
+import io
 import pickle
 import pkgutil
 import subprocess
 import sys
+import tarfile
 from collections.abc import Mapping
+from pathlib import Path
 
 import msgspec
 import pytest
 
-from axis._moved import load_alias_table
+import axis
+from axis import _moved
+from axis._moved import find_current_path, load_alias_table
 from axis.bilingual import BilingualText
+from axis.delivery.model import ids
 from axis.errors import AxisError
 from tests.project.surface import check_python_line, describe_all, read_snapshot
 from tests.support.paths import CHECKOUT
@@ -66,7 +73,8 @@ def test_a_break_is_detected(line, error):
 
 
 def test_a_former_path_gives_the_module_and_names_the_new_path():
-    for former, current in ALIASES["modules"].items():
+    for former in ALIASES["modules"]:
+        current = find_current_path(former)
         sys.modules.pop(former, None)
         with pytest.warns(DeprecationWarning, match=f"^{former} has been renamed to {current}$"):
             module = importlib.import_module(former)
@@ -84,6 +92,60 @@ def test_a_former_name_gives_the_object_and_names_the_new_name():
             with pytest.warns(DeprecationWarning, match=" has been renamed to "):
                 found = getattr(module, former)
             assert found is getattr(importlib.import_module(home or path), current)
+
+
+def test_a_module_can_move_twice_with_one_new_line(monkeypatch):
+    table = {
+        "modules": {"axis.first": "axis.second", "axis.second": "axis.delivery.model.ids"},
+        "names": {
+            "axis.second": {"identify": "derive_package_id"},
+            "axis.delivery.errors": {"identify": "axis.first:derive_delivery_id"},
+        },
+        "errors": {},
+    }
+    monkeypatch.setattr(_moved, "load_alias_table", lambda: table)
+    monkeypatch.setattr(_moved, "_index_by_current_path", _moved._index_by_current_path.__wrapped__)
+    try:
+        assert importlib.import_module("axis.first").identify is ids.derive_package_id
+    finally:
+        del sys.modules["axis.first"], axis.first
+    assert importlib.import_module("axis.delivery.errors").identify is ids.derive_delivery_id
+
+
+def list_public_names(source):
+    for node in ast.parse(source).body:
+        targets = getattr(node, "targets", [getattr(node, "target", None)])
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            yield node.name
+        elif isinstance(node, ast.Assign | ast.AnnAssign):
+            yield from (
+                n.id
+                for t in targets
+                for n in ast.walk(t)
+                if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)
+            )
+
+
+def test_every_public_name_of_the_last_release_resolves_or_is_listed_as_retired():
+    words = ["git", "archive", "ff58e70", "axis", "adapters"]
+    archive = subprocess.run(words, cwd=CHECKOUT, capture_output=True, check=False)
+    if archive.returncode:
+        pytest.skip("the history of the repository is needed")
+    missing = set()
+    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
+        for member in files:
+            if not member.name.endswith(".py") or member.name.endswith("__main__.py"):
+                continue
+            path = member.name.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+            try:
+                module = importlib.import_module(path)
+            except ModuleNotFoundError:
+                missing.add(path)
+                continue
+            names = list_public_names(files.extractfile(member).read())
+            missing |= {f"{path}:{n}" for n in names if n[0] != "_" and not hasattr(module, n)}
+    lines = Path(__file__).with_name("retired_names.txt").read_text("utf-8").splitlines()
+    assert missing == {line for line in lines if line and not line.startswith("#")}
 
 
 def test_a_former_exception_class_catches_exactly_the_errors_with_its_code():

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from axis.delivery.causes import DELIVERY_CAUSES
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.causes import DELIVERY_CAUSES
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.limits import PackageLimits
 from axis.errors import load_error_catalogue
 from axis.metrics import METRICS

@@ -7,8 +7,8 @@ from uuid import uuid4
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.causes import QUEUE_CAUSES
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.causes import QUEUE_CAUSES
+from axis.delivery.transport.states import DeliveryState
 from axis.services.accounts.action_log import log_admin_actions
 from axis.services.attachments.inspection.quarantine import RELAY_DELAY, block_file
 from axis.services.deliveries.notification import list_systems_to_notify

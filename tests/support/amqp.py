@@ -30,7 +30,7 @@ from adapters.amqp.topology import declare_account_topology
 from adapters.gateway.calls import SystemActivityRecorder
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import get_amqp_account_name
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.directory.systems import plan_system_update
 from axis.directory.values import ReceiveMethod
 from axis.services.ledger.receipts import ReceiptSource

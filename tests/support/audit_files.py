@@ -26,7 +26,7 @@ import msgspec
 import time_machine
 from msgspec import structs
 
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.delivery.visibility import DocumentAccess
 from axis.services.accounts.access_log import record_access
 from axis.services.accounts.access_log_days import record_daily_digests

@@ -15,11 +15,11 @@ from uuid import UUID, uuid4
 from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.ids import derive_package_id
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import OperatorAction
-from axis.delivery.status_rules import ChangeRequestRecord
-from axis.delivery.values import Delivery, ListedDelivery, Package
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.model.status_rules import ChangeRequestRecord
+from axis.delivery.model.values import Delivery, ListedDelivery, Package
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import OperatorAction
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
 from axis.directory.systems import plan_office_assignment, plan_system_registration

@@ -20,7 +20,7 @@ from msgspec import structs
 
 from adapters.tools.documents import build_status_envelope
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.directory.importing import plan_office_import
 from axis.envelope.values import BusinessInfo, BusinessType, DocumentEnvelope, StatusCode
 from axis.envelope.writer import encode_package

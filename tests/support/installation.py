@@ -21,7 +21,7 @@ from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_topology
 from axis.delivery.admission.policy import parse_policy
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
 from axis.directory.systems import plan_office_assignment, plan_system_registration

@@ -10,10 +10,10 @@ from uuid import uuid5
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.ids import PACKAGE_ID_NAMESPACE, derive_delivery_id, derive_package_id
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.ids import PACKAGE_ID_NAMESPACE, derive_delivery_id, derive_package_id
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.store.deliveries import insert_deliveries
 from axis.store.engine import transaction
 from axis.store.packages import insert_answered_documents, insert_packages

@@ -7,7 +7,7 @@ from datetime import datetime
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, parse_notice
 from axis.broker.topology import get_system_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from tests.support.installation import Installation
 
 QUEUE = get_system_queue("nghean", PriorityLane.NORMAL)

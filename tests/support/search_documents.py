@@ -10,9 +10,9 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.services.search.indexing import SearchIndexer
 from axis.services.search.queries import search_documents
 from axis.store.deliveries import insert_deliveries

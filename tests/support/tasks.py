@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
 from axis.envelope.types.registry import TypeVersionState
 from axis.store.engine import transaction

@@ -6,8 +6,8 @@ from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
-from axis.delivery.causes import VXP_LINK_DOOR
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
+from axis.delivery.transport.causes import VXP_LINK_DOOR
 from axis.directory.systems import plan_office_assignment
 from axis.services.packages.sending import send_packages
 from axis.services.peers.links import PeerRecord, add_peer

@@ -11,7 +11,7 @@ from datetime import timedelta
 import pytest
 
 from axis.delivery.admission.admit import AdmissionResult, admit_package
-from axis.delivery.causes import VXP_LINK_DOOR
+from axis.delivery.transport.causes import VXP_LINK_DOOR
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
 from axis.trust.inspection.inspect import inspect_package

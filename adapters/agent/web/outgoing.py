@@ -21,7 +21,7 @@ from adapters.agent.web.listing import find_office_names, load_register_page
 from adapters.agent.web.numbering import correct_entry
 from adapters.agent.web.progress import load_outgoing_progress
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
-from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.transport.causes import DELIVERY_CAUSES
 from axis.errors import AxisError
 
 

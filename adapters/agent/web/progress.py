@@ -18,11 +18,11 @@ from adapters.agent.arrivals import (
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob
 from axis.bilingual import BilingualText
-from axis.delivery.causes import OUTCOME_CAUSES, UNKNOWN_RECEPTION_CAUSE
 from axis.delivery.document_state import ReceptionState
-from axis.delivery.doubts import DELIVERY_DOUBTS
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import REGISTERED_STATUSES, ChangeKind, ChangeOutcome
+from axis.delivery.model.status_rules import REGISTERED_STATUSES, ChangeKind, ChangeOutcome
+from axis.delivery.national.doubts import DELIVERY_DOUBTS
+from axis.delivery.transport.causes import OUTCOME_CAUSES, UNKNOWN_RECEPTION_CAUSE
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.values import StatusCode
 
 _STATE_BY_DELIVERY: Final[Mapping[str, str]] = {

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from adapters.console.installer import AgentInstaller
 from adapters.console.request import ConsoleRequest
 from axis import __version__
-from axis.delivery.agents import AGENT_VERSION_PATTERN, AgentReport, list_agent_problems
+from axis.directory.agents import AGENT_VERSION_PATTERN, AgentReport, list_agent_problems
 from axis.services.systems.calls import list_agent_reports
 
 if TYPE_CHECKING:

@@ -22,7 +22,7 @@ from adapters.console.paging import read_search, select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
-from axis.delivery.causes import QUARANTINED_CAUSE
+from axis.delivery.transport.causes import QUARANTINED_CAUSE
 from axis.directory.values import from_micros
 from axis.services.accounts.admin_actions import list_roles
 from axis.services.accounts.console_accounts import ConsoleAccountKind

@@ -19,7 +19,7 @@ from adapters.console.labels import get_label
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_short_datetime
 from axis.bilingual import BilingualText, VietnameseFirstText
-from axis.delivery.causes import QUARANTINED_CAUSE
+from axis.delivery.transport.causes import QUARANTINED_CAUSE
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.attachments.inspection.quarantine import (

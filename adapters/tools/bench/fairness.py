@@ -45,9 +45,9 @@ from axis.broker.topology import (
     get_intake_queue,
     get_system_queue,
 )
-from axis.delivery.ids import derive_package_id
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryEvent
 from axis.envelope.writer import encode_package
 from axis.errors import AxisError
 from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_step_requests

@@ -25,8 +25,8 @@ from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import INTAKE_QUEUE, declare_system_queues, get_system_queue
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryEvent
 from axis.errors import AxisError
 from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_step_requests
 from axis.services.installation.resources import open_sealer

@@ -18,7 +18,7 @@ from uuid import UUID
 from adapters.tools.bench.traffic_mix import REPLY_STATUS_CODES, DocumentPlan
 from adapters.tools.country import read_signer
 from adapters.tools.documents import build_document_envelope, build_status_envelope
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.envelope.values import StatusCode
 from axis.envelope.writer import encode_package
 from axis.store.bodies import DiskBodyStore

@@ -26,7 +26,7 @@ from axis.broker.topology import (
     declare_topology,
     get_system_queue,
 )
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.settings import AmqpSettings, DatabaseSettings, RelaySettings, Settings, TrustSettings

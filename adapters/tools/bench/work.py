@@ -26,8 +26,8 @@ from axis.broker.topology import (
     declare_topology,
     get_system_queue,
 )
-from axis.delivery.ids import derive_package_id
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.transport.lanes import PriorityLane
 from axis.settings import Settings
 from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction

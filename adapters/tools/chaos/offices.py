@@ -31,8 +31,8 @@ from axis.broker.consumer import BatchConsumer
 from axis.broker.notices import DeliveryNotice, parse_notice
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_system_queues, declare_topology, get_system_queue
-from axis.delivery.ids import derive_package_id
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.transport.lanes import PriorityLane
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError, FaultCategory
 from axis.services.deliveries.mailbox import confirm_delivery, fetch_delivery

@@ -37,7 +37,7 @@ from axis.broker.topology import (
     get_intake_queue,
     get_system_queue,
 )
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.ledger.merkle import hash_leaf
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ

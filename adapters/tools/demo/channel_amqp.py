@@ -18,7 +18,7 @@ from adapters.amqp.topology import declare_queues
 from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.installation import DemoAxis
 from axis.broker.topology import get_amqp_account_name
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 
 
 class AmqpDemoChannel(DemoChannel):

@@ -17,7 +17,7 @@ from axis.broker.consumer import BatchConsumer, ConsumedMessage
 from axis.broker.errors import NoticeUnreadableError
 from axis.broker.notices import DeliveryNotice, parse_delivery_notice
 from axis.broker.topology import declare_system_queues, declare_topology, get_system_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 
 PREFETCH_COUNT: Final = 50
 

@@ -16,8 +16,8 @@ from adapters.tools.demo.queues import open_system_queues
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_topology
-from axis.delivery.ids import derive_package_id
-from axis.delivery.values import Package
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.model.values import Package
 from axis.directory.values import ReceiveMethod
 from axis.errors import Refusal
 from axis.services.deliveries.mailbox import (

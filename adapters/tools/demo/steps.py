@@ -21,7 +21,7 @@ from adapters.tools.demo.sample_packages import (
     SamplePackageBuilder,
 )
 from adapters.tools.demo.sending import DemoOffices
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.envelope.values import DocumentEnvelope, StatusCode
 from axis.errors import Lang
 from axis.services.deliveries.mailbox import list_pending_deliveries

@@ -16,7 +16,7 @@ from adapters.tools.demo.sending import DemoOffices
 from adapters.tools.documents import build_document_envelope
 from adapters.tools.ready.practice import PracticeAxis
 from axis.bilingual import BilingualText
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
 from axis.envelope.writer import encode_package
 from axis.errors import Lang
 from axis.services.packages.results import load_verdicts

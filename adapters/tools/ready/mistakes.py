@@ -21,8 +21,8 @@ from adapters.tools.ready.recorder import (
 )
 from adapters.tools.ready.stage import GOVERNMENT_SYSTEM, ScenarioContext, ScenarioFailure
 from axis.bilingual import BilingualText
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.states import DeliveryState
 from axis.services.packages.results import list_sent_verdicts, load_verdicts
 
 

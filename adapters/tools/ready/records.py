@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from adapters.tools.ready.recorder import RecordedRequest, get_delivery_id_prefix
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ANSWER_STATUSES
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.status_rules import ANSWER_STATUSES
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.values import BusinessType
 from axis.services.packages.results import VerdictWithDeliveries
 

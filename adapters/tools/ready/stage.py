@@ -27,9 +27,9 @@ from adapters.tools.ready.records import ScenarioRecords, has_business_type, is_
 from adapters.tools.ready.requirements import MUST_NOT_REFUSE, VendorRequirement
 from adapters.tools.ready.sizes import ScenarioSizes
 from axis.bilingual import BilingualText
-from axis.delivery.ids import derive_delivery_id, derive_package_id
-from axis.delivery.states import UNDELIVERED_STATES
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.ids import derive_delivery_id, derive_package_id
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.states import UNDELIVERED_STATES
 from axis.envelope.package import parse_package
 from axis.envelope.values import BusinessType, DocumentEnvelope
 from axis.errors import Refusal

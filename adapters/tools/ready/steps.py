@@ -25,8 +25,8 @@ from adapters.tools.ready.sizes import ScenarioSizes
 from adapters.tools.ready.stage import GOVERNMENT_SYSTEM, ScenarioContext
 from adapters.tools.ready.variants import EnvelopeVariant, keep_unchanged
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import OperatorAction
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.types.compose import wrap_payload
 from axis.envelope.values import (

@@ -84,7 +84,7 @@ def tasks(
     """
     from datetime import UTC
 
-    from axis.delivery.tasks import TaskState
+    from axis.delivery.tasks.derivation import TaskState
     from axis.services.reports import task_tables
     from axis.services.reports.files import write_report_file
     from axis.services.reports.tasks import list_tasks

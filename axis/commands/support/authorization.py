@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from uuid import UUID
 
     from axis.commands.support.session import CommandSession
+    from axis.delivery.model.values import Package
     from axis.delivery.selection import Selection
-    from axis.delivery.values import Package
     from axis.delivery.visibility import DocumentAccess
     from axis.errors import Lang
     from axis.services.accounts.admin_actions import AdminCommand

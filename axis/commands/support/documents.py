@@ -19,8 +19,8 @@ from axis.formats.periods import describe_time
 
 if TYPE_CHECKING:
     from axis.commands.support.session import CommandSession
+    from axis.delivery.model.values import Package
     from axis.delivery.selection import Selection
-    from axis.delivery.values import Package
     from axis.services.search.lookup import DocumentMatches
 
 

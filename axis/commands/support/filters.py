@@ -13,7 +13,7 @@ import click
 from axis.commands.support.language import translate
 from axis.commands.support.output import add_limit_option, is_table_output, print_paragraph
 from axis.commands.support.selection import DurationParamType
-from axis.delivery.causes import SELECTABLE_CAUSES
+from axis.delivery.transport.causes import SELECTABLE_CAUSES
 from axis.errors import AxisError
 
 if TYPE_CHECKING:

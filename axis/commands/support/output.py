@@ -21,7 +21,7 @@ from click.core import ParameterSource
 from axis import VIETNAM_TIMEZONE
 from axis.commands.support.language import get_current_language, translate
 from axis.commands.support.tables import get_output_width, lay_out_table, wrap_text
-from axis.delivery.causes import describe_reason
+from axis.delivery.transport.causes import describe_reason
 from axis.errors import Lang, Refusal
 from axis.formats.sanitizing import strip_control_chars, to_single_line
 from axis.formats.writing import BYTE_ORDER_MARK, format_csv_cell, format_json_line, write_csv

@@ -16,8 +16,8 @@ from axis.commands.support.output import print_json_object, print_line, print_pa
 from axis.commands.support.session import CommandSession
 from axis.commands.support.tables import get_output_width, lay_out_table
 from axis.commands.support.violations import print_violations, serialize_violation
-from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
 from axis.delivery.selection import Selection
+from axis.delivery.transport.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
 from axis.directory.codes import list_code_spellings
 from axis.errors import Lang
 from axis.formats.periods import describe_time

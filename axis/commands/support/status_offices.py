@@ -17,8 +17,8 @@ from axis.commands.support.status_documents import (
     quote_argument,
 )
 from axis.commands.support.stuck_rows import list_stuck_rows, print_rows_by_cause
-from axis.delivery.reach import SystemReachability
 from axis.delivery.selection import Selection, SelectionTerm
+from axis.directory.reach import SystemReachability
 from axis.directory.values import OfficeState
 from axis.formats.spelling import capitalize_first
 from axis.services.status.offices import OfficeStatus

@@ -10,7 +10,7 @@ import click
 from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_paragraph
 from axis.commands.support.session import CommandSession
-from axis.delivery.reach import SystemReachability
+from axis.directory.reach import SystemReachability
 from axis.formats.spelling import capitalize_first
 from axis.operations.overview import FlowState, Overview, ProvinceTask
 from axis.operations.overview_texts import choose_headline, describe_task

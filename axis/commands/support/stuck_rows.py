@@ -10,13 +10,13 @@ import click
 
 from axis.commands.support.output import print_paragraph, print_rows
 from axis.commands.support.session import CommandSession
-from axis.delivery.causes import (
+from axis.delivery.model.values import Package
+from axis.delivery.transport.causes import (
     QUEUE_REJECTS_CAUSE,
     RESPONSIBLE_PARTY_NAMES,
     ResponsibleParty,
     UnroutedCause,
 )
-from axis.delivery.values import Package
 from axis.errors import Lang, Refusal
 from axis.services.deliveries.stuck import (
     DeliveryFilter,

@@ -29,10 +29,10 @@ from axis.delivery.admission.routes import (
     build_routes,
 )
 from axis.delivery.admission.types import enforce_type_rules
-from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.dossiers import PORTAL_DOOR
-from axis.delivery.lanes import PriorityLane, get_priority_lane
-from axis.delivery.status_rules import SENDER_STATUSES
+from axis.delivery.model.status_rules import SENDER_STATUSES
+from axis.delivery.transport.causes import VXP_LINK_DOOR
+from axis.delivery.transport.lanes import PriorityLane, get_priority_lane
 from axis.directory.grace import list_signing_offices
 from axis.directory.groups import NO_GROUPS, OfficeGroups
 from axis.directory.inheritance import find_receiving_successor

@@ -15,12 +15,16 @@ from functools import cached_property
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
-from axis.delivery.document import is_change
-from axis.delivery.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT, UNANSWERED_CONFIRMATION_DOUBT
+from axis.delivery.model.document import is_change
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.national.doubts import (
+    NO_COPY_DOUBTS,
+    OVERTAKEN_DOUBT,
+    UNANSWERED_CONFIRMATION_DOUBT,
+)
 from axis.delivery.national.records import CopyCustody, CopyState, OfficeCopy, ReceivedItem
-from axis.delivery.states import FINAL_STATES
-from axis.delivery.values import Delivery, Package
+from axis.delivery.transport.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
+from axis.delivery.transport.states import FINAL_STATES
 from axis.directory.moves import (
     has_moved_back,
     is_moving,

@@ -13,8 +13,7 @@ from datetime import UTC, datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.causes import DUPLICATE_CAUSE, FAILURE_CAUSES, LinkCause
-from axis.delivery.doubts import NO_COPY_DOUBTS
+from axis.delivery.model.values import Delivery
 from axis.delivery.national.copies import (
     MOVE_CODES,
     UNDELIVERED_COPY_STATES,
@@ -25,6 +24,7 @@ from axis.delivery.national.copies import (
     restart_copy,
     review_copy,
 )
+from axis.delivery.national.doubts import NO_COPY_DOUBTS
 from axis.delivery.national.records import (
     CopyCustody,
     CopyState,
@@ -33,8 +33,8 @@ from axis.delivery.national.records import (
     ListedItem,
     OfficeCopy,
 )
-from axis.delivery.states import FINAL_STATES
-from axis.delivery.values import Delivery
+from axis.delivery.transport.causes import DUPLICATE_CAUSE, FAILURE_CAUSES, LinkCause
+from axis.delivery.transport.states import FINAL_STATES
 from axis.directory.moves import REGISTRATION_PERIOD, is_moving
 from axis.errors import Refusal
 

@@ -6,8 +6,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from axis.delivery.backoff import RetryPolicy, compute_backoff
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.delivery.national.copies import DOUBTFUL_CUSTODY, LEFT_CODE, UNDELIVERED_COPY_STATES
 from axis.delivery.national.downloads import is_open
 from axis.delivery.national.records import (
@@ -20,6 +19,7 @@ from axis.delivery.national.records import (
     ReceivedItem,
 )
 from axis.delivery.national.submissions import LONG_AGO
+from axis.delivery.transport.backoff import RetryPolicy, compute_backoff
 from axis.directory.codes import list_code_spellings
 
 #: The retry intervals for a package that cannot be accepted at the moment.

@@ -9,10 +9,10 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator
 from uuid import UUID
 
-from axis.delivery.causes import LinkCause
-from axis.delivery.document import is_recall
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.values import Delivery
+from axis.delivery.model.document import is_recall
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.causes import LinkCause
 
 
 def list_waiting_uploads(documents: DocumentSet, unsent: Collection[UUID]) -> set[UUID]:

@@ -7,16 +7,16 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 from uuid import UUID
 
-from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT
-from axis.delivery.link_outcomes import apply_link_report, is_only_reported, record_link_note
-from axis.delivery.moves import follow_unwanted_copy
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery, Package
 from axis.delivery.national.copies import PackageRoutes, name_extra_copy
+from axis.delivery.national.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT
+from axis.delivery.national.moves import follow_unwanted_copy
+from axis.delivery.national.outcomes import apply_link_report, is_only_reported, record_link_note
 from axis.delivery.national.records import OfficeCopy, SendRecord
 from axis.delivery.national.uploads import list_outside_deliveries, list_taken_codes
-from axis.delivery.states import OPEN_STATES
-from axis.delivery.values import Delivery, Package
+from axis.delivery.transport.causes import FAILED_LINK_CAUSES, LinkCause
+from axis.delivery.transport.states import OPEN_STATES
 from axis.directory.codes import list_code_spellings
 from axis.directory.moves import is_moving, is_outside_office
 

@@ -13,7 +13,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 from uuid import UUID
 
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.delivery.national.copies import PackageRoutes, build_not_served
 from axis.delivery.national.downloads import change_copies
 from axis.delivery.national.records import (

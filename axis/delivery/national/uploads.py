@@ -13,19 +13,19 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 from uuid import UUID
 
-from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
-from axis.delivery.document import is_update
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT, UNNAMED_DOUBT
-from axis.delivery.link_outcomes import (
+from axis.delivery.model.document import is_update
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.national.copies import PackageRoutes
+from axis.delivery.national.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT, UNNAMED_DOUBT
+from axis.delivery.national.outcomes import (
     record_failed_upload,
     record_link_failure,
     record_lost_answer,
 )
-from axis.delivery.national.copies import PackageRoutes
 from axis.delivery.national.records import CopyState, OfficeCopy, SendRecord
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery, Package
+from axis.delivery.transport.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.codes import list_code_spellings
 from axis.directory.moves import has_moved_back, is_outside_office
 from axis.directory.national_list import get_code_key

@@ -32,7 +32,7 @@ from axis.broker.topology import (
     get_intake_queue,
     get_system_queue,
 )
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.settings import Settings
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError

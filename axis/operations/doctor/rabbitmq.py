@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from axis.broker.topology import PARKED_QUEUE, UNROUTED_QUEUE, get_intake_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
 

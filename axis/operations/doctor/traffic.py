@@ -12,8 +12,8 @@ from typing import Any, Final
 from axis import VIETNAM_TIMEZONE
 from axis.broker.errors import BusUnavailableError
 from axis.broker.topology import get_amqp_account_name
-from axis.delivery.causes import LinkCause
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.causes import LinkCause
+from axis.delivery.transport.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError

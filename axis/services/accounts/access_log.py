@@ -15,7 +15,7 @@ from uuid import UUID, uuid4
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.delivery.visibility import DocumentAccess
 from axis.errors import AxisError
 from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words

@@ -10,8 +10,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.model.values import Package
 from axis.delivery.selection import Selection
-from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentAccess
 from axis.formats.spelling import extract_search_words
 from axis.ledger.entry import EntrySealer

@@ -9,9 +9,9 @@ from typing import Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText, untranslated
-from axis.delivery.causes import describe_reason
-from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, DELIVERY_STATE_LABELS
+from axis.delivery.national.doubts import DELIVERY_DOUBTS
+from axis.delivery.transport.causes import describe_reason
 from axis.directory.records import find_valid_fact, get_code_at, get_name_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import to_micros
@@ -115,6 +115,10 @@ _REASON_LABELS: Final[Mapping[str, BilingualText]] = {
     "reordered": BilingualText(
         en="queued again to keep the order of versions",
         vi="xếp lại hàng đợi để giữ đúng thứ tự các phiên bản",
+    ),
+    "given-again": BilingualText(
+        en="given again after the office had been asked to return it",
+        vi="được gửi lại sau khi nơi nhận đã nhận yêu cầu thu hồi",
     ),
     "national-sender": BilingualText(
         en="sender reported by the national axis", vi="nơi gửi theo Trục quốc gia"

@@ -10,9 +10,9 @@ from typing import Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
-from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.labels import DELIVERY_STATE_LABELS
-from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.delivery.transport.causes import DELIVERY_CAUSES
+from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.formats.reports.document import (
     Block,

@@ -11,7 +11,7 @@ from uuid import UUID
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
 from axis.delivery.selection import STATE_ALIASES, SelectedState, Selection
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.scope import build_province_scope, require_province
 from axis.directory.selection import expand_with_subordinates
 from axis.directory.snapshot import Directory

@@ -15,8 +15,8 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.events import OperatorIntervention, process_event
-from axis.delivery.operator_actions import ActionRequest, ActionResult
-from axis.delivery.transitions import TIMESTAMP_STEP
+from axis.delivery.transport.operator_actions import ActionRequest, ActionResult
+from axis.delivery.transport.transitions import TIMESTAMP_STEP
 from axis.envelope.findings import FindingCode
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event

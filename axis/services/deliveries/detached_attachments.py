@@ -14,7 +14,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.states import DeliveryEvent, get_next_state
+from axis.delivery.transport.states import DeliveryEvent, get_next_state
 from axis.envelope.filenames import make_safe_filename
 from axis.envelope.unzip import is_attached_unchanged, is_zip_wrapped, name_wrapper
 from axis.errors import AxisError

@@ -10,8 +10,6 @@ from functools import partial
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import EARLIER_VERSION_CAUSE, QUEUE_CAUSES, LinkCause
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import (
     DeliveryExpiry,
     MisdeliveryCheck,
@@ -19,11 +17,13 @@ from axis.delivery.events import (
     process_event,
     process_events,
 )
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.rerouting import is_misdelivered, is_still_carried, plan_rerouting
-from axis.delivery.routing import RoutingFacts
-from axis.delivery.transitions import TIMESTAMP_STEP
-from axis.delivery.values import Delivery
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.causes import EARLIER_VERSION_CAUSE, QUEUE_CAUSES, LinkCause
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.rerouting import is_misdelivered, is_still_carried, plan_rerouting
+from axis.delivery.transport.routing import RoutingFacts
+from axis.delivery.transport.transitions import TIMESTAMP_STEP
 from axis.delivery.versions import filter_blocked_updates
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
@@ -41,7 +41,7 @@ from axis.settings import SchedulerSettings
 from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory, refresh_directory
-from axis.store.documents import LoadDepth
+from axis.store.documents import LoadDepth, filter_changed_packages
 from axis.store.due_work import has_deliveries_older_than
 from axis.store.engine import transaction
 from axis.store.routing import list_deliveries_under_revoked_changes, load_routing_facts
@@ -156,7 +156,14 @@ class DeliveryScheduler:
             with transaction(self.engine) as connection:
                 page = suspects[start : start + BATCH_SIZE]
                 facts = load_routing_facts(connection, page)
-                due = [d for d in page if is_misdelivered(d, directory, now, facts[d.package_id])]
+                changed = filter_changed_packages(connection, facts.keys())
+                changed.update(key for key, known in facts.items() if known.asked)
+                due = [
+                    d
+                    for d in page
+                    if d.package_id in changed
+                    or is_misdelivered(d, directory, now, facts[d.package_id])
+                ]
                 documents = load_documents(connection, self.sealer, {d.package_id for d in due})
                 checks = [MisdeliveryCheck(d.id, directory, facts[d.package_id]) for d in due]
                 process_events(documents, checks, now + TIMESTAMP_STEP * start)

@@ -18,7 +18,6 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.invariants import (
     CORRECTION_TIME,
     INVARIANT_LABELS,
@@ -26,6 +25,8 @@ from axis.delivery.invariants import (
     InvariantViolation,
     find_violations,
 )
+from axis.delivery.model.document_set import DocumentSet
+from axis.directory.inheritance import find_written_office
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.store import invariants as store
@@ -85,13 +86,19 @@ def _judge_document(engine: sa.Engine, document_id: UUID, now: datetime) -> Docu
         return DocumentVerdict([])
     # Nothing may happen to the document later, so look ahead for a misdelivery that would remain.
     violations = find_violations(documents, document, directory, now + 2 * CORRECTION_TIME)
-    recent = {
+    # After a reorganisation, the plan differs until the scheduler has followed the directory.
+    is_reorganised = any(
+        find_written_office(directory, d.address, now) != d.office_id
+        for d in documents.list_deliveries(documents.packages.values())
+    )
+    recent = set(violations) if now - changed_at < CORRECTION_TIME and is_reorganised else set()
+    recent.update(
         violation
         for violation in violations
         if violation.invariant is DeliveryInvariant.RIGHT_OFFICE
         if now - max(changed_at, documents.get_delivery(violation.delivery_id).fetched_at or now)
         < CORRECTION_TIME
-    }
+    )
     groups = groupby((v for v in violations if v not in recent), key=lambda v: v.invariant)
     problems = [_describe(documents, directory, list(same), now) for _, same in groups]
     return DocumentVerdict(problems, len(document.recipients), is_final=not recent)

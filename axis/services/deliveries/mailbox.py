@@ -14,13 +14,13 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.events import MailboxStep, process_event
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery, DeliveryWithBody, ListedDelivery
 from axis.delivery.selection import Selection
-from axis.delivery.states import DeliveryEvent
-from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryEvent
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.deliveries.mailbox_batch import (

@@ -15,12 +15,12 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.errors import DeliveryUnknownError
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryEvent, DeliveryState, get_next_state
-from axis.delivery.transitions import DeliveryTransition, apply_event, count_download
-from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
+from axis.delivery.model.change_set import DeliveryChanges
+from axis.delivery.model.values import Delivery, DeliveryWithBody, ListedDelivery
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryEvent, DeliveryState, get_next_state
+from axis.delivery.transport.transitions import DeliveryTransition, apply_event, count_download
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.metrics import increment_counter, observe_histogram

@@ -10,7 +10,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.values import Delivery, ListedDelivery
+from axis.delivery.model.values import Delivery, ListedDelivery
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.store import notifications

@@ -1,8 +1,9 @@
 """Publish missing delivery notices, and republish notices that were never confirmed.
 
-A queue that rejects notices is retried with increasing delays (:mod:`axis.delivery.backoff`). A
-delivery whose notice was rejected many times is parked, and released when the queue accepts notices
-again. A notified delivery that the system does not confirm stays in its mailbox until it expires.
+A queue that rejects notices is retried with increasing delays
+(:mod:`axis.delivery.transport.backoff`). A delivery whose notice was rejected many times is parked,
+and released when the queue accepts notices again. A notified delivery that the system does not
+confirm stays in its mailbox until it expires.
 """
 
 from __future__ import annotations
@@ -24,7 +25,10 @@ from axis.broker.notices import encode_notice
 from axis.broker.publisher import NoticePublisher
 from axis.broker.queues import read_queue_counts
 from axis.broker.topology import DELIVERY_EXCHANGE, get_system_queue
-from axis.delivery.backoff import (
+from axis.delivery.events import QueueChange, process_event
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.backoff import (
     HEALTHY,
     CircuitState,
     NotificationHealth,
@@ -32,12 +36,9 @@ from axis.delivery.backoff import (
     get_circuit_state,
     register_failure,
 )
-from axis.delivery.causes import QUEUE_CAUSES
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.events import QueueChange, process_event
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.transport.causes import QUEUE_CAUSES
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents_for_offices, save_event
 from axis.services.packages.commit import build_delivery_notice

@@ -17,7 +17,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import Refusal
 from axis.formats.problems import TableErrorCollector, TableRefusedError
 from axis.formats.reading import read_table

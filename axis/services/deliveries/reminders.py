@@ -17,11 +17,11 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.routing import route_delivery
-from axis.delivery.states import ENDED_STATES
-from axis.delivery.values import Delivery
+from axis.delivery.model.change_set import DeliveryChanges
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.routing import route_delivery
+from axis.delivery.transport.states import ENDED_STATES
 from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline
 from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory

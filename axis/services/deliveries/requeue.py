@@ -19,7 +19,7 @@ import sqlalchemy as sa
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_system_queues, declare_topology
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
 from axis.services.deliveries.notification import publish_notices
 from axis.settings import AmqpSettings
 from axis.store.deliveries import mark_offered

@@ -13,11 +13,11 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import NotificationHealth
-from axis.delivery.causes import FAILURE_CAUSES
-from axis.delivery.deadlines import DeliveryDeadlines, LateThresholds
-from axis.delivery.progress import DocumentProgress
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
+from axis.delivery.transport.backoff import NotificationHealth
+from axis.delivery.transport.causes import FAILURE_CAUSES
+from axis.delivery.transport.deadlines import DeliveryDeadlines, LateThresholds
+from axis.delivery.transport.progress import DocumentProgress
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.errors import AxisError, Lang
 from axis.services.packages.dossier_calls import list_refused_calls

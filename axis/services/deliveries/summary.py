@@ -9,7 +9,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.deadlines import DeliveryDeadlines
+from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.services.deliveries.stuck import FAILURE_REPORT_PERIOD
 from axis.settings import Settings
 from axis.store.delivery_summary import DeliverySummary, count_delivery_summary

@@ -14,14 +14,14 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import (
+from axis.delivery.transport.causes import (
     DELIVERY_CAUSES,
     UNROUTED_CAUSES,
     WAITING_CAUSES,
     DeliveryCause,
     UnroutedCause,
 )
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.directory.selection import expand_with_subordinates
 from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact

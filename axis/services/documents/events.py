@@ -13,14 +13,20 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import VXP_LINK_DOOR
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.link_outcomes import mark_waiting_deliveries
-from axis.delivery.planner import is_planning_needed, plan_deliveries
-from axis.delivery.values import Delivery
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery
+from axis.delivery.national.outcomes import mark_waiting_deliveries
+from axis.delivery.planning.conversion import list_missing_statements
+from axis.delivery.planning.planner import (
+    is_conversion_needed,
+    is_planning_needed,
+    plan_deliveries,
+)
+from axis.delivery.transport.causes import VXP_LINK_DOOR
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.migration import adopt_packages
 from axis.store.delivery_changes import save_changes
+from axis.store.directory import load_latest_directory
 from axis.store.documents import LoadDepth, LoadScope, load_document_set, load_history
 from axis.store.peers import select_vxp_link_ids
 from axis.store.recovery import find_lost_period
@@ -48,15 +54,30 @@ def load_documents(
         adopt_packages(connection, [package.id for package in orphans])
         documents = DocumentSet(sealer)
         load_document_set(connection, documents, ids, scope)
-    if documents.has_history:
-        documents.lost_period = find_lost_period(connection, documents.packages.values())
+    is_event = scope.is_locked and scope.depth >= LoadDepth.RECIPIENTS
+    if is_event and scope != WHOLE_DOCUMENTS and _has_unconverted(documents):
+        return load_documents(connection, sealer, ids)  # the conversion needs all their offices
+    if scope.depth >= LoadDepth.HISTORY:
+        _load_context(connection, documents)
     return documents
 
 
-def load_event_history(connection: sa.Connection, documents: DocumentSet) -> None:
-    """Add what withdrawals and the planner need to documents that were loaded without it."""
-    load_history(connection, documents)
+def _has_unconverted(documents: DocumentSet) -> bool:
+    return any(
+        is_conversion_needed(document, list_missing_statements(documents, document))
+        for document in documents.documents.values()
+    )
+
+
+def _load_context(connection: sa.Connection, documents: DocumentSet) -> None:
     documents.lost_period = find_lost_period(connection, documents.packages.values())
+    load_directory_for(connection, documents)
+
+
+def load_directory_for(connection: sa.Connection, documents: DocumentSet) -> None:
+    """Give the planner the directory, also for a set that is still empty."""
+    if documents.directory is None:
+        documents.directory = load_latest_directory(connection)
 
 
 def load_documents_for_offices(
@@ -98,8 +119,9 @@ def save_link_event(
 
     ``screened`` are deliveries that the link has released, and that must not return to quarantine.
     """
-    if not documents.has_history and is_planning_needed(documents):
-        load_event_history(connection, documents)
+    if documents.directory is None and is_planning_needed(documents):
+        load_history(connection, documents)
+        _load_context(connection, documents)
     documents.screened.update(screened)
     plan_deliveries(documents, now)
     save_event(connection, documents)

@@ -10,11 +10,16 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
-from axis.delivery.adoption import adopt_change
-from axis.delivery.document import Document, build_document, is_change, is_real_document_number
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.placement import place_document
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.document import (
+    Document,
+    build_document,
+    is_change,
+    is_real_document_number,
+)
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.planning.adoption import adopt_change
+from axis.delivery.planning.placement import place_document
 from axis.store import document_migration as store
 from axis.store.deliveries import list_package_deliveries
 from axis.store.delivery_changes import save_changes

@@ -14,11 +14,11 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.adoption import adopt_in_memory
-from axis.delivery.document import is_real_document_number, is_recall
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import DocumentState, derive_document_state
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.document import is_real_document_number, is_recall
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.planning.adoption import adopt_in_memory
 from axis.delivery.visibility import DocumentScope
 from axis.errors import AxisError
 from axis.store import documents as store

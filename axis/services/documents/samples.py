@@ -9,10 +9,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.deadlines import LateThresholds
 from axis.delivery.document_state import DocumentState
+from axis.delivery.model.values import Delivery
 from axis.delivery.selection import Selection
-from axis.delivery.values import Delivery
+from axis.delivery.transport.deadlines import LateThresholds
 from axis.delivery.visibility import DocumentScope
 from axis.store import recipient_samples as store
 from axis.store.documents import find_related_ids

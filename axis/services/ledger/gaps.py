@@ -7,7 +7,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.restores import REPAIR_PERIOD as REPAIR_PERIOD  # noqa: PLC0414
+from axis.delivery.model.restores import REPAIR_PERIOD as REPAIR_PERIOD  # noqa: PLC0414
 from axis.ledger.checkpoint import Checkpoint
 from axis.ledger.entry import LedgerLeaf, parse_leaf
 from axis.ledger.gap import GapStatement, read_gap

@@ -13,7 +13,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
 from axis.delivery.visibility import DocumentScope, drop_confidential
 from axis.directory.codes import list_code_spellings
 from axis.errors import AxisError

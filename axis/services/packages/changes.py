@@ -8,12 +8,12 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.change_targets import list_referenced_documents
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import process_events
+from axis.delivery.matching.change_targets import list_referenced_documents
+from axis.delivery.model.document_set import DocumentSet
 from axis.envelope.values import DocumentEnvelope
 from axis.ledger.entry import EntrySealer
-from axis.services.documents.events import load_documents
+from axis.services.documents.events import load_directory_for, load_documents
 from axis.services.packages.delays import find_overtaking_statuses, place_download
 from axis.services.packages.records import (
     build_accepted_records,
@@ -44,6 +44,7 @@ def prepare_change(
     ids = {document.id for document in known}.union(*named.values())
     ids |= find_overtaking_statuses(connection, [validated])
     documents = load_documents(connection, sealer, ids)
+    load_directory_for(connection, documents)
     documents.references = named
     validated = place_download(connection, validated, documents.packages.values())
     (result,) = process_events(documents, [build_arrival(validated, sealer)], now)

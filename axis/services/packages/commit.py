@@ -19,14 +19,14 @@ from sqlalchemy.exc import IntegrityError
 
 from axis.broker.notices import DeliveryNotice, IntakeNotice, VerdictResult
 from axis.delivery.admission.admit import EDXML_TYPES
-from axis.delivery.causes import VXP_DOOR, VXP_LINK_DOOR
-from axis.delivery.change_targets import list_referenced_documents
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import PackageResubmissions, process_event
-from axis.delivery.resubmission import Resubmission
-from axis.delivery.states import OPEN_STATES
-from axis.delivery.transitions import TIMESTAMP_STEP
-from axis.delivery.values import Delivery
+from axis.delivery.matching.change_targets import list_referenced_documents
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery
+from axis.delivery.planning.resubmission import Resubmission
+from axis.delivery.transport.causes import VXP_DOOR, VXP_LINK_DOOR
+from axis.delivery.transport.states import OPEN_STATES
+from axis.delivery.transport.transitions import TIMESTAMP_STEP
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import BusinessType, DocumentEnvelope
 from axis.errors import AxisError

@@ -10,10 +10,10 @@ from uuid import UUID
 import sqlalchemy as sa
 from msgspec import structs
 
-from axis.delivery.change_targets import list_referenced_documents
-from axis.delivery.delays import date_delayed_package, list_sender_packages
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.values import Package
+from axis.delivery.matching.change_targets import list_referenced_documents
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Package
+from axis.delivery.planning.delays import date_delayed_package, list_sender_packages
 from axis.envelope.values import DocumentEnvelope
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_unmatched_take_backs

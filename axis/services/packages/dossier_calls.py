@@ -29,9 +29,9 @@ from axis.delivery.dossiers import (
     select_live_calls,
     to_dossier_key,
 )
-from axis.delivery.ids import derive_package_id
-from axis.delivery.transitions import TIMESTAMP_STEP
-from axis.delivery.values import Package
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.model.values import Package
+from axis.delivery.transport.transitions import TIMESTAMP_STEP
 from axis.directory.snapshot import Directory
 from axis.envelope.basics import PORTAL_CALL_TYPE
 from axis.envelope.values import CustomMessage

@@ -17,7 +17,7 @@ from uuid import UUID
 from axis.broker.notices import IntakeNotice, encode_notice
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import get_intake_queue
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.peer_headers import NO_PEER_HEADERS, PeerHeaders
 from axis.services.packages.urgency import PriorityScanner

@@ -9,13 +9,13 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.early_changes import list_early_changes
 from axis.delivery.events import PackageArrival, process_events
-from axis.delivery.originals import find_stub, list_related_packages, place_repair
-from axis.delivery.values import Package
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Package
+from axis.delivery.planning.originals import find_stub, list_related_packages, place_repair
+from axis.delivery.planning.recording import list_early_changes
 from axis.ledger.entry import EntrySealer
-from axis.services.documents.events import load_documents
+from axis.services.documents.events import load_directory_for, load_documents
 from axis.services.documents.migration import adopt_packages
 from axis.services.packages.delays import find_overtaking_statuses, find_place
 from axis.services.packages.records import build_arrival_records
@@ -57,6 +57,8 @@ def prepare_originals(
             return False
         if fingerprints[document.fingerprint or b""] > 1 or take_backs:
             return True
+        if validated.admission and validated.admission.unlisted:
+            return True
         if not 0 < len(records.deliveries) == len(document.recipients):
             return True
         return has_stubs and bool(
@@ -66,6 +68,8 @@ def prepare_originals(
 
     prepared = [records for _, records in batch]
     chosen = [index for index, pair in enumerate(batch) if needs_rules(*pair)]
+    if chosen:
+        load_directory_for(connection, documents)
     results = process_events(documents, [_build_arrival(*batch[index]) for index in chosen], now)
     for index, result in zip(chosen, results, strict=True):
         validated, records = batch[index]

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Final, NamedTuple
 from urllib.parse import quote, unquote
 
-from axis.delivery.restores import REPAIR_ROUTED_AT
+from axis.delivery.model.restores import REPAIR_ROUTED_AT
 
 #: Reverse proxies commonly refuse header lines of more than 8 KiB.
 MAX_HEADER_LENGTH: Final = 7500

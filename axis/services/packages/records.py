@@ -10,22 +10,22 @@ from uuid import UUID
 
 from axis.delivery.admission.admit import AdmissionResult, describe_addressees, get_document_type
 from axis.delivery.admission.routes import DeliveryRoute
-from axis.delivery.causes import NATIONAL_SENDER_CAUSE, LinkCause
-from axis.delivery.change_targets import list_changed_names
-from axis.delivery.document import (
+from axis.delivery.events import PackageArrival
+from axis.delivery.matching.change_targets import list_changed_names
+from axis.delivery.matching.statuses import build_status_entry
+from axis.delivery.model.document import (
     MAX_NAME_LENGTH,
     Document,
     build_document,
     is_real_document_number,
 )
-from axis.delivery.events import PackageArrival
-from axis.delivery.ids import derive_delivery_id
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.replies import list_answered_names
-from axis.delivery.restores import REPAIR_FACT
-from axis.delivery.states import DeliveryState
-from axis.delivery.statuses import build_status_entry
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.ids import derive_delivery_id
+from axis.delivery.model.restores import REPAIR_FACT
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.tasks.citations import list_answered_names
+from axis.delivery.transport.causes import NATIONAL_SENDER_CAUSE, LinkCause
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import (
     PRIORITY_LABELS,

@@ -10,14 +10,13 @@ import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
-from axis.directory.snapshot import Directory
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.envelope.limits import PackageLimits
 from axis.envelope.types.registry import TypeRegistry
 from axis.services.certificates.trust_source import TrustSource
 from axis.services.packages.validation import ReferenceData
 from axis.store.attachments import find_upgrade_time, list_file_blocks
-from axis.store.directory import load_directory, refresh_directory, select_directory_version
+from axis.store.directory import load_latest_directory, select_directory_version
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import open_read_connection, transaction
 from axis.store.peers import select_peers, select_vxp_link_ids
@@ -81,7 +80,7 @@ class ReferenceDataCache:
                 select_types_version(connection),
             )
             self._reference = ReferenceData(
-                directory=self._load_directory(connection),
+                directory=load_latest_directory(connection),
                 registry=load_certificate_registry(connection, material),
                 limits=self._limits,
                 policy=self._policy,
@@ -115,11 +114,6 @@ class ReferenceDataCache:
         if self._reference is None or self._versions is None or version != self._versions[2]:
             return load_type_registry(connection)
         return self._reference.types
-
-    def _load_directory(self, connection: sa.Connection) -> Directory:
-        if self._reference is None:
-            return load_directory(connection)
-        return refresh_directory(connection, self._reference.directory)
 
     def get_types(self) -> TypeRegistry | None:
         """Return the message types that the last batch was validated against."""

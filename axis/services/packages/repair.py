@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Final
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.directory.grace import list_signing_offices
 from axis.directory.snapshot import Directory
 from axis.envelope import repair as envelope_repair

@@ -14,8 +14,8 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.document_state import DocumentState, show_reported_statuses
-from axis.delivery.reconciliation import show_carried_deliveries
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.carriers import show_carried_deliveries
 from axis.directory.ownership import FormerSystemIndex
 from axis.directory.snapshot import Directory
 from axis.envelope.diagnosis import diagnose_package

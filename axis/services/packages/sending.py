@@ -9,7 +9,7 @@ from itertools import repeat
 
 import sqlalchemy as sa
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.errors import AxisError
 from axis.services.packages.intake import SubmissionTicket
 from axis.services.packages.intake_connection import IntakeConnection

@@ -10,25 +10,23 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.admission.admit import EDXML_TYPES
-from axis.delivery.delays import list_sender_packages
-from axis.delivery.document import is_recall
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import process_events
-from axis.delivery.status_rules import (
-    REGISTERED_STATUSES,
-    SENDER_STATUSES,
-    STOPPING_CHANGE_KINDS,
-    is_early_status,
-)
-from axis.delivery.statuses import (
+from axis.delivery.matching.statuses import (
     find_status_documents,
     list_status_references,
 )
-from axis.delivery.transitions import TIMESTAMP_STEP
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import (
+    REGISTERED_STATUSES,
+    SENDER_STATUSES,
+    is_early_status,
+)
+from axis.delivery.planning.delays import list_sender_packages
+from axis.delivery.transport.transitions import TIMESTAMP_STEP
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import StatusEnvelope
 from axis.ledger.entry import EntrySealer
-from axis.services.documents.events import load_documents, load_event_history
+from axis.services.documents.events import load_documents
 from axis.services.packages.delays import place_download
 from axis.services.packages.records import build_arrival, build_arrival_records
 from axis.services.packages.validation import ValidatedPackage
@@ -91,13 +89,15 @@ def _load_reported_documents(
         target = submission.offices.get(status.addresses[0], ())
         is_from_sender = status.status_code.value in SENDER_STATUSES
         offices.update(target if is_from_sender else submission.senders)
-        addresses.update(status.addresses if is_from_sender else ())
+        if is_from_sender:
+            addresses.update(status.addresses)
+            offices.update(route.office_id for route in submission.admission.routes)
         addresses.update([submission.reports_for] if submission.reports_for else ())
         is_relayed = (
             submission.reports_for or submission.admission.is_national or submission.moved_at
         )
         if is_relayed or status.status_code.value not in {"01", *REGISTERED_STATUSES}:
-            depth = LoadDepth.RECIPIENTS
+            depth = LoadDepth.HISTORY  # the planner may have work
         names = [reference.name for reference in list_status_references(status)]
         wanted.append((names, submission.senders if is_from_sender else target))
     named: dict[str, list[UUID]] = {}
@@ -108,32 +108,35 @@ def _load_reported_documents(
                 senders[names[attempt]].update(possible)
         named |= find_named_packages(connection, senders, types=types)
     if any(len(keys) > 1 for keys in named.values()):
-        depth = LoadDepth.RECIPIENTS  # the office may have given back one of these packages
+        depth = max(
+            depth, LoadDepth.RECIPIENTS
+        )  # the office may have given back one of these packages
     unknown = {name for names, _ in wanted if names[0] not in named for name in names}
     stubs = find_known_documents(connection, (), unknown) if unknown else ()
     ids = {stub.id for stub in stubs}.union(*named.values())
     scope = LoadScope(depth=depth, offices=frozenset(offices), addresses=frozenset(addresses))
     documents = load_documents(connection, sealer, ids, scope)
-    if addresses and _is_overtaken_by_recall(batch, documents):
-        documents = load_documents(connection, sealer, ids)  # its effect depends on all offices
     documents.references = named
-    load_former_fetches(connection, documents)
-    # After status 13, or an answer to a cancelled recall, the planner may deliver a package again.
-    if addresses or any(
-        request.kind in STOPPING_CHANGE_KINDS
-        and (
-            request.cancelled_at
-            or documents.get_address(documents.get_delivery(request.delivery_id)).is_wanted
-        )
-        for request in documents.iter_requests()
-    ):
-        load_event_history(connection, documents)
+    if addresses and _concerns_others(batch, documents):
+        documents = load_documents(connection, sealer, ids)  # its effect depends on all offices
+        documents.references = named
+    if depth is LoadDepth.DELIVERIES:
+        load_former_fetches(connection, documents, offices)
     return documents
 
 
-def _is_overtaken_by_recall(batch: Sequence[ValidatedPackage], documents: DocumentSet) -> bool:
-    first = min(validated.notice.received_at for validated in batch)
-    return any(is_recall(p) and p.received_at >= first for p in documents.packages.values())
+def _concerns_others(batch: Sequence[ValidatedPackage], documents: DocumentSet) -> bool:
+    """Return whether a status 13 may name an update, or precedes what was validated before it."""
+    take_backs = [item for item in batch if _get_status(item).status_code.value in SENDER_STATUSES]
+    for validated in take_backs:
+        for match in find_status_documents(documents, _get_status(validated)):
+            at, statements = (
+                validated.notice.sent_at or validated.notice.received_at,
+                match.document.statements,
+            )
+            if not match.is_whole or any(s.depends_on_others and s.at >= at for s in statements):
+                return True
+    return False
 
 
 def _get_status(validated: ValidatedPackage) -> StatusEnvelope:

@@ -14,7 +14,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.errors import AxisError
 from axis.ledger.entry import parse_leaf
 from axis.ledger.events import LedgerEvent

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from axis.delivery.lanes import PriorityLane, get_priority_lane
+from axis.delivery.transport.lanes import PriorityLane, get_priority_lane
 
 #: Number of bytes scanned. Headers precede attachments, and the headers of urgent packages fit.
 SCANNED_BYTES: Final = 256 * 1024

@@ -10,10 +10,10 @@ from axis.broker.notices import IntakeNotice
 from axis.delivery.admission.admit import NO_UPLOADS, AdmissionResult, UploadIndex, admit_package
 from axis.delivery.admission.national import check_national_list
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
-from axis.delivery.change_targets import list_referenced_receivers
-from axis.delivery.references import to_number_reference
-from axis.delivery.status_rules import list_receiver_statuses
-from axis.delivery.submission import PackageSubmission
+from axis.delivery.matching.change_targets import list_referenced_receivers
+from axis.delivery.matching.references import to_number_reference
+from axis.delivery.model.status_rules import list_receiver_statuses
+from axis.delivery.model.submission import PackageSubmission
 from axis.directory.groups import NO_GROUPS, OfficeGroups
 from axis.directory.inheritance import (
     find_inherited_offices,

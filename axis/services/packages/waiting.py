@@ -11,7 +11,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.store.engine import transaction
 from axis.store.packages import find_package
 from axis.store.pending_packages import insert_pending_packages

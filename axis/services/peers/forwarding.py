@@ -19,9 +19,6 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import RetryPolicy, compute_backoff
-from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryEndedError, DeliveryUnknownError, TransitionRefusedError
 from axis.delivery.forwarding import (
     PeerDeliveryReport,
@@ -33,8 +30,11 @@ from axis.delivery.forwarding import (
     list_blocked_deliveries,
     recall_forwarded_delivery,
 )
-from axis.delivery.states import OPEN_STATES, DeliveryEvent
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.change_set import DeliveryChanges
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.backoff import RetryPolicy, compute_backoff
+from axis.delivery.transport.states import OPEN_STATES, DeliveryEvent
 from axis.directory.moves import is_outside_office
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry

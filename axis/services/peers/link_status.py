@@ -15,9 +15,9 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
+from axis.delivery.model.values import Package
 from axis.delivery.national.records import HeldItem, HeldState
-from axis.delivery.values import Package
+from axis.delivery.transport.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.errors import AxisError, Fact
 from axis.services.peers.links import (
     DUPLICATE_PERIOD,

@@ -16,9 +16,9 @@ import sqlalchemy as sa
 
 from axis.addresses import has_credentials, redact_address, redact_passwords
 from axis.bilingual import BilingualText
-from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.national.records import CLOSED_HELD_STATES, HeldState
-from axis.delivery.reach import LastSystemActivity
+from axis.delivery.transport.causes import VXP_LINK_DOOR
+from axis.directory.reach import LastSystemActivity
 from axis.directory.records import get_code_at
 from axis.directory.snapshot import Directory
 from axis.directory.systems import plan_system_registration

@@ -14,8 +14,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.link_outcomes import record_link_note
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.values import Delivery
 from axis.delivery.national.copies import PackageRoutes
 from axis.delivery.national.downloads import (
     is_unreported_failure,
@@ -24,8 +24,8 @@ from axis.delivery.national.downloads import (
     sort_downloads,
 )
 from axis.delivery.national.holding import build_held_item, build_record, restore_download
+from axis.delivery.national.outcomes import record_link_note
 from axis.delivery.national.records import HeldItem, HeldState, LinkDownload, ListedItem
-from axis.delivery.values import Delivery
 from axis.ledger.entry import EntrySealer
 from axis.services.installation.resources import open_sealer
 from axis.services.search.unrouted import read_package_header

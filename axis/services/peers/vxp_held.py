@@ -13,6 +13,7 @@ from functools import partial
 
 import sqlalchemy as sa
 
+from axis.delivery.model.values import Package
 from axis.delivery.national.downloads import (
     observe_download,
     record_problem,
@@ -20,7 +21,6 @@ from axis.delivery.national.downloads import (
     retry_download,
 )
 from axis.delivery.national.records import HeldItem, HeldState, LinkDownload, ListedItem
-from axis.delivery.values import Package
 from axis.errors import AxisError, Refusal
 from axis.services.peers.vxp_downloads import load_downloads, save_downloads, write_downloads
 from axis.services.search.unrouted import describe_remedy, list_unrouted_packages

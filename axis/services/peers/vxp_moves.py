@@ -7,8 +7,8 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.moves import take_over_deliveries
 from axis.delivery.national.holding import restore_download
+from axis.delivery.national.moves import take_over_deliveries
 from axis.delivery.national.records import OfficeCopy, ReceivedItem, SendRecord
 from axis.delivery.national.reports import LISTING_DELAY, LinkReport, judge_local_copies
 from axis.delivery.national.submissions import is_sent_before_move

@@ -17,7 +17,8 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import VXP_LINK_DOOR
+from axis.delivery.model.status_rules import SENDER_STATUSES
+from axis.delivery.model.values import Package
 from axis.delivery.national.downloads import must_wait_behind
 from axis.delivery.national.records import LinkDownload, ReceivedItem
 from axis.delivery.national.submissions import (
@@ -26,8 +27,7 @@ from axis.delivery.national.submissions import (
     apply_verdict,
     plan_submissions,
 )
-from axis.delivery.status_rules import SENDER_STATUSES
-from axis.delivery.values import Package
+from axis.delivery.transport.causes import VXP_LINK_DOOR
 from axis.directory.moves import is_outside_office
 from axis.envelope.limits import PackageLimits
 from axis.envelope.meaning import list_differences

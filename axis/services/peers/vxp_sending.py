@@ -13,14 +13,15 @@ from uuid import UUID, uuid5
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import DUPLICATE_CAUSE, LinkCause
-from axis.delivery.document import is_recall
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.link_outcomes import (
+from axis.delivery.model.document import is_recall
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import SENDER_STATUSES
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.national.ordering import list_preceding_packages
+from axis.delivery.national.outcomes import (
     record_handover,
     record_link_note,
 )
-from axis.delivery.national.ordering import list_preceding_packages
 from axis.delivery.national.records import SendRecord
 from axis.delivery.national.uploads import (
     MAX_CLOCK_SKEW,
@@ -34,8 +35,7 @@ from axis.delivery.national.uploads import (
     may_list_upload,
     plan_upload,
 )
-from axis.delivery.status_rules import SENDER_STATUSES
-from axis.delivery.values import Delivery, Package
+from axis.delivery.transport.causes import DUPLICATE_CAUSE, LinkCause
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import (
     load_documents_for_offices,

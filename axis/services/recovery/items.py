@@ -9,8 +9,8 @@ from uuid import NAMESPACE_URL, UUID, uuid4, uuid5
 
 import sqlalchemy as sa
 
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import FINAL_STATES, OperatorAction
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import FINAL_STATES, OperatorAction
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.deliveries.actions import apply_operator_action

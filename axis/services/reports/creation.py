@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
-from axis.delivery.deadlines import DeliveryDeadlines
+from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import Lang
 from axis.formats.reports.document import Letterhead

@@ -12,9 +12,9 @@ from typing import Final
 
 import msgspec
 
-from axis.delivery.causes import DELIVERY_CAUSES
-from axis.delivery.deadlines import DeliveryDeadlines
-from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.delivery.transport.causes import DELIVERY_CAUSES
+from axis.delivery.transport.deadlines import DeliveryDeadlines
+from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.formats.cancellation import raise_if_cancelled
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import PeriodKind, get_period_containing

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
-from axis.delivery.deadlines import DeliveryDeadlines
+from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.directory.snapshot import Directory
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError

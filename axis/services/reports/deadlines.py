@@ -13,9 +13,9 @@ from datetime import date, datetime, timedelta
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.document import parse_issue_date
-from axis.delivery.states import FINAL_STATES, DeliveryState
-from axis.delivery.tasks import OfficeTask, TaskState
+from axis.delivery.model.document import parse_issue_date
+from axis.delivery.tasks.derivation import OfficeTask, TaskState
+from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline, is_sent_late
 from axis.services.reports.locations import make_lineage_lookup
 from axis.services.reports.receipts import (

@@ -14,9 +14,9 @@ from typing import Final
 import msgspec
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.tasks import TaskState
+from axis.delivery.tasks.derivation import TaskState
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot

@@ -8,7 +8,7 @@ from enum import StrEnum
 from typing import Final
 
 from axis.bilingual import BilingualText, untranslated
-from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.transport.causes import DELIVERY_CAUSES
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.store.assignments import OfficeAssignment
 from axis.store.messages import UndeliveredMessage

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Final
 
 from axis.bilingual import BilingualText
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import Lang
 from axis.formats.reports.document import format_value
 from axis.services.reports.columns import (

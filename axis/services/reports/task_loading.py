@@ -10,16 +10,16 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import DocumentState, derive_document_state, has_arrived
-from axis.delivery.rewinding import LineageLookup, StatusTimes, rewind_documents
-from axis.delivery.task_replies import (
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.tasks.derivation import OfficeTask, derive_tasks
+from axis.delivery.tasks.replies import (
     ReplyIndex,
     TaskReply,
     iter_arrived_replies,
     list_package_names,
 )
-from axis.delivery.tasks import OfficeTask, derive_tasks
+from axis.delivery.tasks.rewinding import LineageLookup, StatusTimes, rewind_documents
 from axis.services.documents.reading import read_documents
 from axis.store import tasks as store
 from axis.store.attachments import filter_quarantined_packages

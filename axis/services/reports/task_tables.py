@@ -13,7 +13,7 @@ import msgspec
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
-from axis.delivery.tasks import OfficeTask, TaskState
+from axis.delivery.tasks.derivation import OfficeTask, TaskState
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
 from axis.formats.writing import create_workbook, write_csv, write_sheet

@@ -12,8 +12,13 @@ import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText, VietnameseFirstText
-from axis.delivery.resubmission import MAX_CLOCK_SKEW
-from axis.delivery.tasks import UNFINISHED_TASK_STATES, OfficeTask, TaskProgress, TaskState
+from axis.delivery.planning.retries import MAX_CLOCK_SKEW
+from axis.delivery.tasks.derivation import (
+    UNFINISHED_TASK_STATES,
+    OfficeTask,
+    TaskProgress,
+    TaskState,
+)
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
 from axis.services.reports.locations import (

@@ -7,7 +7,7 @@ from typing import Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText, untranslated
-from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.transport.causes import DELIVERY_CAUSES
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.services.reports.daily import (
     UNANSWERED_CAUSE,

@@ -10,8 +10,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.model.status_rules import REFUSED_STATUS
 from axis.delivery.selection import SelectedState, Selection
-from axis.delivery.status_rules import REFUSED_STATUS
 from axis.services.search.queries import (
     DocumentSearch,
     DocumentSearchResult,

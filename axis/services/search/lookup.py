@@ -13,8 +13,8 @@ import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
+from axis.delivery.model.values import Package
 from axis.delivery.selection import Selection
-from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
 from axis.directory.selection import MAX_SUGGESTIONS, OfficeSet
 from axis.errors import AxisError, Lang

@@ -18,12 +18,12 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
-from axis.delivery.document import is_recall, is_update
 from axis.delivery.document_state import DocumentOutcome, DocumentState
-from axis.delivery.progress import DocumentProgress, summarize_progress
+from axis.delivery.model.document import is_recall, is_update
+from axis.delivery.model.values import Package
 from axis.delivery.selection import Selection
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Package
+from axis.delivery.transport.progress import DocumentProgress, summarize_progress
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
 from axis.directory.selection import OfficeSet
 from axis.errors import AxisError

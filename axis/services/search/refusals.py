@@ -10,7 +10,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.delivery.visibility import DocumentScope
 from axis.directory.codes import list_code_spellings
 from axis.errors import Lang

@@ -17,8 +17,6 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import SELECTABLE_CAUSES
-from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.selection import (
     STATE_ALIASES,
     STATE_NAMES_VI,
@@ -27,6 +25,8 @@ from axis.delivery.selection import (
     Selection,
     SelectionTerm,
 )
+from axis.delivery.transport.causes import SELECTABLE_CAUSES
+from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.delivery.visibility import DocumentScope
 from axis.directory.resolution import find_code_holder
 from axis.directory.scope import ProvinceScope

@@ -16,13 +16,13 @@ from uuid import UUID, uuid5
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import UNROUTED_CAUSES, UnroutedCause
-from axis.delivery.deadlines import LateThresholds
-from axis.delivery.ids import PACKAGE_ID_NAMESPACE
+from axis.delivery.model.ids import PACKAGE_ID_NAMESPACE
+from axis.delivery.model.values import Package
 from axis.delivery.national.records import HeldItem, HeldState
-from axis.delivery.progress import DocumentProgress
 from axis.delivery.selection import SelectedState, Selection
-from axis.delivery.values import Package
+from axis.delivery.transport.causes import UNROUTED_CAUSES, UnroutedCause
+from axis.delivery.transport.deadlines import LateThresholds
+from axis.delivery.transport.progress import DocumentProgress
 from axis.directory.codes import list_code_spellings
 from axis.directory.selection import OfficeSet
 from axis.errors import AxisError, Lang
@@ -299,7 +299,7 @@ def _parse_header(
     engine: sa.Engine, settings: Settings, digest: bytes
 ) -> tuple[dict[str, Any], tuple[str, ...]]:
     # Most lookups find nothing to parse, and these modules are slow to import.
-    from axis.delivery.change_targets import list_changed_names
+    from axis.delivery.matching.change_targets import list_changed_names
     from axis.envelope.limits import PackageLimits
     from axis.envelope.package import parse_package
     from axis.services.installation.resources import open_body_store

@@ -12,9 +12,9 @@ from itertools import chain
 from typing import Final
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import ResponsibleParty
-from axis.delivery.progress import DocumentProgress
 from axis.delivery.selection import Selection
+from axis.delivery.transport.causes import ResponsibleParty
+from axis.delivery.transport.progress import DocumentProgress
 from axis.directory.selection import OfficeSet
 from axis.errors import Lang, Refusal
 from axis.formats.periods import describe_time

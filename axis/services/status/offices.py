@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from axis.delivery.reach import SystemReachability
 from axis.delivery.selection import Selection
+from axis.directory.reach import SystemReachability
 from axis.directory.selection import build_office_set
 from axis.directory.values import Office, OfficeState
 from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds

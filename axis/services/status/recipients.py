@@ -12,19 +12,19 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import RETURNED_CAUSE, UNANSWERED_CAUSE, ResponsibleParty
-from axis.delivery.deadlines import DeliveryDeadlines
-from axis.delivery.document import is_update
 from axis.delivery.document_state import (
     DocumentState,
     ReceptionState,
     RecipientState,
 )
-from axis.delivery.reach import SystemReachability
-from axis.delivery.states import FINAL_STATES, DeliveryState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, UNANSWERED_OUTCOMES, ChangeKind
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.document import is_update
+from axis.delivery.model.status_rules import STOPPING_CHANGE_KINDS, UNANSWERED_OUTCOMES, ChangeKind
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.causes import RETURNED_CAUSE, UNANSWERED_CAUSE, ResponsibleParty
+from axis.delivery.transport.deadlines import DeliveryDeadlines
+from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.delivery.visibility import DocumentScope
+from axis.directory.reach import SystemReachability
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
 from axis.formats.periods import describe_time

@@ -13,11 +13,11 @@ from uuid import UUID
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
-from axis.delivery.document import is_recall, is_update
 from axis.delivery.document_state import DocumentState
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS
-from axis.delivery.values import Delivery
+from axis.delivery.model.document import is_recall, is_update
+from axis.delivery.model.status_rules import REFUSED_STATUS
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
 from axis.envelope.values import PRIORITY_LABELS
 from axis.errors import Lang

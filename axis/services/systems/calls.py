@@ -11,8 +11,8 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.agents import AgentReport
-from axis.delivery.reach import LastSystemActivity
+from axis.directory.agents import AgentReport
+from axis.directory.reach import LastSystemActivity
 from axis.store.access import save_credential_uses, select_agent_reports
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError

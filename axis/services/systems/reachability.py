@@ -15,8 +15,8 @@ from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
-from axis.delivery.reach import SystemReachability, compute_reachability
 from axis.directory.placement import OfficeGroup, find_province_id, group_active_offices
+from axis.directory.reach import SystemReachability, compute_reachability
 from axis.directory.snapshot import Directory
 from axis.directory.values import Office, SystemState
 from axis.settings import SchedulerSettings

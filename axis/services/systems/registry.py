@@ -14,8 +14,8 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import NotificationHealth
-from axis.delivery.reach import LastSystemActivity
+from axis.delivery.transport.backoff import NotificationHealth
+from axis.directory.reach import LastSystemActivity
 from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
 from axis.directory.systems import (

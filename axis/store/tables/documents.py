@@ -37,6 +37,17 @@ RECIPIENT = sa.Table(
     sa.Column("addresses", sa.Text, nullable=False),  # JSON list of RecipientAddress
 )
 
+#: One row for each statement of a sender. A document of one package needs none.
+STATEMENT = sa.Table(
+    "statement",
+    METADATA,
+    sa.Column("document_id", sa.Uuid, primary_key=True),
+    sa.Column("package_id", sa.Uuid, primary_key=True),
+    sa.Column("number", sa.Integer, primary_key=True, autoincrement=False),
+    sa.Column("address", sa.String(64)),  # set if it is a status 13 that concerns no other address
+    sa.Column("content", sa.Text, nullable=False),  # JSON of a Statement
+)
+
 #: One row as long as packages of earlier releases lack their documents: the last package done.
 DOCUMENT_MIGRATION = sa.Table(
     "document_migration",

@@ -38,7 +38,7 @@ DOCUMENT_ANSWER = sa.Table(
     "document_answer",
     METADATA,
     sa.Column("package_id", sa.Uuid, sa.ForeignKey("package.id"), primary_key=True),
-    # the DocumentId of the document answered, or its number and date; see axis.delivery.replies
+    # the DocumentId of the answered document, or its number and date, as a citation gives them
     sa.Column("document_id", sa.String(255), primary_key=True),
     sa.Index("ix_document_answer_document_id", "document_id"),
 )

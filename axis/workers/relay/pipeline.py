@@ -36,8 +36,8 @@ from axis.broker.notices import (
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_QUEUE, get_delay_queue, get_system_queue
 from axis.delivery.admission.admit import NO_UPLOADS
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.quarantine import QuarantinePolicy
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.quarantine import QuarantinePolicy
 from axis.errors import AxisError, FaultCategory
 from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.guard import AttachmentGuard

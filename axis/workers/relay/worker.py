@@ -20,7 +20,7 @@ from axis.broker.notices import read_package_size
 from axis.broker.outage import RECONNECT_INITIAL_S, run_with_reconnect, sleep_unless_stopped
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_system_queues, declare_topology, get_intake_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.guard import AttachmentGuard
 from axis.services.attachments.inspection.signatures import SignatureChecker

@@ -16,7 +16,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.deadlines import DeliveryDeadlines
+from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.operations.alerts.recipients import load_mail_settings

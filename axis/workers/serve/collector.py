@@ -15,7 +15,7 @@ from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
 from axis.background import BackgroundCall
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError
 from axis.metrics import SCRAPE_TIME_METRICS
 from axis.operations.doctor.broker import BrokerState, read_broker_state

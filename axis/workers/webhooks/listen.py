@@ -21,7 +21,7 @@ from axis.broker.errors import BusUnavailableError, NoticeUnreadableError, Unsaf
 from axis.broker.notices import DeliveryNotice, parse_delivery_notice
 from axis.broker.outage import sleep_unless_stopped
 from axis.broker.topology import declare_system_queues, declare_topology, get_system_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.settings import Settings
 from axis.store.engine import transaction

@@ -22,14 +22,14 @@ from uuid import UUID, uuid4
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from axis.delivery.backoff import (
+from axis.delivery.model.values import ListedDelivery
+from axis.delivery.transport.backoff import (
     HEALTHY,
     CircuitState,
     NotificationHealth,
     get_circuit_state,
     register_failure,
 )
-from axis.delivery.values import ListedDelivery
 from axis.errors import AxisError
 from axis.metrics import increment_counter
 from axis.services.deliveries.notification import build_retry_policy, generate_jitter

@@ -12,7 +12,7 @@ from adapters.agent.folders import AgentFolders
 from adapters.agent.run import lock_agent_folder
 from adapters.agent.settings import load_agent_settings
 from adapters.agent.web.sessions import read_address
-from axis.delivery.agents import parse_agent_version
+from axis.directory.agents import parse_agent_version
 from axis.errors import AxisError
 from axis_windows import permissions, script, service
 from axis_windows.access_plan import plan_access

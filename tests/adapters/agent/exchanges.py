@@ -11,9 +11,9 @@ from msgspec import structs
 from adapters.agent.register import DocumentRegister, RegisterEntry
 from adapters.agent.web.progress import get_incoming_state
 from adapters.client import Delivery, Submission
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import DeliveryEvent, OperatorAction
-from axis.delivery.transitions import apply_event
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import DeliveryEvent, OperatorAction
+from axis.delivery.transport.transitions import apply_event
 from axis.envelope.values import BusinessInfo, BusinessType, DocumentEnvelope
 from axis.envelope.writer import encode_package
 from axis.services.deliveries.actions import apply_operator_action

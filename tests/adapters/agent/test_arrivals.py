@@ -12,7 +12,7 @@ from msgspec import structs
 from adapters.agent.settings import load_office_certificate
 from adapters.agent.web.progress import find_due_date, list_allowed_statuses
 from adapters.client import Client
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import BusinessType, ReceiverChange, ReceiverType
 from axis.errors import AxisError

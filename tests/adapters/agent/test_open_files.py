@@ -25,7 +25,7 @@ from adapters.agent.reporting import find_delivery
 from adapters.agent.spool import SpooledDelivery
 from adapters.tools.signed_pdfs import create_pdf
 from axis import durable
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.transport.states import DeliveryEvent
 from axis.envelope.package import parse_package
 from tests.adapters.agent.exchanges import (
     end_delivery,

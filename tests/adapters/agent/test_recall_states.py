@@ -19,7 +19,7 @@ from adapters.agent.web.progress import (
     list_allowed_statuses,
 )
 from axis.delivery.document_state import ReceptionState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
+from axis.delivery.model.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.envelope.values import BusinessInfo, BusinessType, ReplacementInfo
 from axis.services.documents.reading import read_document_states
 from axis.store.engine import transaction
@@ -43,10 +43,6 @@ STEPS = (
     *("recall", "fetch") * 3,
     *("agree", "decline") * 2,
     *("register", "give_back", "resend", "update", "replace", "namesake", "recall_namesake"),
-)
-OPEN_FAULT = pytest.mark.xfail(
-    strict=True,
-    reason="after 02 for the original, an agreed recall leaves a later update shown as received",
 )
 
 
@@ -179,9 +175,7 @@ def test_known_histories_have_one_recall_state(world, receiver):
 
 @pytest.mark.slow_after(1)
 @pytest.mark.system
-@pytest.mark.parametrize(
-    "seed", [pytest.param(n, marks=[OPEN_FAULT] * (n == 17)) for n in range(25)]
-)
+@pytest.mark.parametrize("seed", range(25))
 def test_random_histories_have_one_recall_state(world, receiver, seed):
     chance = Random(seed)
     History(world, receiver, 1).run(["fetch"] * (seed % 4 > 0) + chance.choices(STEPS, k=10))

@@ -12,8 +12,8 @@ from msgspec import structs
 
 from adapters.agent.spool import SendJob
 from adapters.client.redirection import find_proven_redirection
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import OperatorAction
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
 from axis.directory.values import SuccessionKind, to_micros

@@ -11,8 +11,8 @@ from click.testing import CliRunner
 
 from adapters.agent.outbox import SENT_PACKAGE_NAME
 from adapters.agent.web.progress import load_outgoing_progress
-from axis.delivery.causes import LINK_CAUSES
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.transport.causes import LINK_CAUSES
+from axis.delivery.transport.states import DeliveryEvent
 from axis.envelope.package import parse_package
 from axis.envelope.values import BusinessType, DocumentEnvelope, StaffInfo, StatusEnvelope
 from axis.store.deliveries import lock_deliveries, save_deliveries

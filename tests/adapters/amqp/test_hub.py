@@ -35,7 +35,7 @@ from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import INTAKE_QUEUE
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.directory.values import ReceiveMethod
 from axis.envelope.values import StatusCode
 from axis.ledger.receipt import verify_receipt, verify_receipt_body

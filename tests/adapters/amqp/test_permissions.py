@@ -27,7 +27,7 @@ from adapters.amqp.names import (
 )
 from adapters.amqp.provision import USER_LIMITS
 from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_QUEUE, PARKED_QUEUE, get_system_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from tests.support.amqp import Door
 from tests.support.installation import SYSTEMS
 

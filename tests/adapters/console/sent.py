@@ -15,9 +15,9 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.delivery.national.records import ListedItem
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.errors import AxisError
 from axis.services.deliveries.mailbox import refuse_delivery
 from axis.services.peers.vxp_held import hold_item

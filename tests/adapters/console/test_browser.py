@@ -12,7 +12,7 @@ import pytest
 import sqlalchemy as sa
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.store.engine import transaction
 from axis.store.tables.console import CONSOLE_SESSION
 from tests.adapters.console.world import SCRIPT, UNCONNECTED, World

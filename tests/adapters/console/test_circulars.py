@@ -12,9 +12,9 @@ import pytest
 import sqlalchemy as sa
 
 from adapters.web.response import DownloadJob
-from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.selection import SelectedState, Selection
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.causes import DELIVERY_CAUSES
+from axis.delivery.transport.states import OperatorAction
 from axis.envelope.values import BusinessType
 from axis.services.search.indexing import SearchIndexer
 from axis.store.engine import transaction

@@ -18,7 +18,7 @@ from msgspec import structs
 from adapters.console.signin_limits import SigninRateLimiter
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.web.rendering import extract_phone_number
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError
 from axis.services.reports.days import close_daily_report
 from axis.services.reports.periods import PeriodKind, parse_period

@@ -24,7 +24,7 @@ from adapters.console.trends import build_trend
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.tools.country import ConnectedSystem, populate_directory
-from axis.delivery.reach import LastSystemActivity
+from axis.directory.reach import LastSystemActivity
 from axis.operations.alerts.decide import AlertKind, decide_alerts
 from axis.operations.alerts.watch import HealthMonitor
 from axis.operations.doctor.runner import run_checks

@@ -9,8 +9,8 @@ import pytest
 from msgspec import structs
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.causes import DELIVERY_CAUSES
-from axis.delivery.deadlines import DeliveryDeadlines
+from axis.delivery.transport.causes import DELIVERY_CAUSES
+from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.errors import AxisError
 from axis.services.installation.alarms import raise_alarm
 from axis.services.reports.closing import get_period_report

@@ -17,8 +17,8 @@ from adapters.console.app import ConsoleApp
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
-from axis.delivery.states import OperatorAction
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.states import OperatorAction
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import BusinessInfo, SignerInfo, StaffInfo
 from axis.services.deliveries.mailbox import refuse_delivery

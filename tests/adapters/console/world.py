@@ -24,9 +24,9 @@ from msgspec import structs
 
 from adapters.gateway.installation import GatewayServices
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
-from axis.delivery.reach import LastSystemActivity
-from axis.delivery.states import DeliveryEvent
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.states import DeliveryEvent
+from axis.directory.reach import LastSystemActivity
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import FaultCategory, Refusal

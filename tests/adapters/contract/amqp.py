@@ -15,7 +15,7 @@ from msgspec import structs
 
 from adapters.amqp.management import RabbitManagementClient
 from adapters.amqp.names import EVENTS_QUEUE, IN_EXCHANGE, get_deliveries_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.settings import LimitSettings
 from tests.adapters.contract.interface import Door, DoorError, Listed, Outcome, Sent
 from tests.support.amqp import Door as Hub

@@ -7,7 +7,7 @@ from datetime import timedelta
 from uuid import uuid4
 
 from adapters.gateway import verdicts
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.services.packages.results import VerdictWithDeliveries
 
 

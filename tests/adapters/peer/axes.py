@@ -17,7 +17,7 @@ from msgspec import structs
 
 from adapters.client.values import Submission
 from adapters.peer.process import PeerLinkManager
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
 from axis.directory.systems import plan_office_assignment, plan_system_registration
 from axis.directory.values import ReceiveMethod
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf

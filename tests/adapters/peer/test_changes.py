@@ -6,8 +6,8 @@ from uuid import uuid4
 import pytest
 from msgspec import structs
 
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import DeliveryState, OperatorAction
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import DeliveryState, OperatorAction
 from axis.envelope.values import (
     BusinessInfo,
     BusinessType,

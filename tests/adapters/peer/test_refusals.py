@@ -20,8 +20,8 @@ from adapters.client.values import Submission
 from adapters.peer import forwarding
 from adapters.peer.process import PeerLinkManager
 from adapters.peer.refusals import is_permanent_peer_refusal
-from axis.delivery.causes import ResponsibleParty
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.causes import ResponsibleParty
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError
 from axis.ledger.events import LedgerEvent
 from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries

@@ -12,7 +12,7 @@ import sqlalchemy as sa
 from adapters.client import ProblemError, UnreachableError
 from adapters.client.values import Submission
 from adapters.peer import forwarding
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.values import StatusCode
 from axis.ledger.events import LedgerEvent
 from axis.services.peers.forwarding import list_packages_to_forward

@@ -15,7 +15,7 @@ from msgspec import structs
 
 from adapters.peer.process import LinkDirection
 from axis.delivery.national import reports
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.values import (
     BusinessInfo,
     BusinessType,

@@ -8,7 +8,7 @@ import pytest
 
 from adapters.peer.process import LinkDirection, PeerLinkManager
 from adapters.rest.schemas import to_api_recipient
-from axis.delivery.doubts import DELIVERY_DOUBTS
+from axis.delivery.national.doubts import DELIVERY_DOUBTS
 from axis.envelope.values import BusinessType, ReceiverType, StatusCode
 from axis.services.ledger.stops import RESTORE_SOURCE
 from axis.services.packages.results import find_verdict

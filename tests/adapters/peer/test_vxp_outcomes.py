@@ -13,7 +13,7 @@ from msgspec import structs
 
 from adapters.vxp.axis_backend import _verdict_to_sent_package
 from adapters.vxp.sending import _build_recipient_fields
-from axis.delivery.causes import LINK_CAUSES
+from axis.delivery.transport.causes import LINK_CAUSES
 from axis.envelope.values import (
     BusinessInfo,
     BusinessType,

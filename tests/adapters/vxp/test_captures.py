@@ -11,7 +11,7 @@ import pytest
 
 from adapters.vxp.hashfile import UploadBodyDecoder, is_matching_hash
 from adapters.vxp.signature import verify_signed_headers
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.envelope.package import parse_package
 from axis.errors import AxisError
 from axis.store.engine import transaction

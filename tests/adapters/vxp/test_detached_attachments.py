@@ -9,7 +9,7 @@ import httpx
 import pytest
 from msgspec import structs
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.limits import PackageLimits
 from axis.envelope.reader import iter_attachment_bytes
 from axis.envelope.tree import parse_tree

@@ -11,7 +11,7 @@ import httpx
 import pytest
 
 from adapters.vxp.hashfile import format_short_hex
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.envelope.values import StatusCode
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.gateway import Gateway, gateway_of

@@ -14,9 +14,9 @@ from msgspec import structs
 from msgspec.structs import replace
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.backoff import NotificationHealth
-from axis.delivery.reach import LastSystemActivity
+from axis.delivery.transport.backoff import NotificationHealth
 from axis.delivery.workdays import WorkdayCalendar
+from axis.directory.reach import LastSystemActivity
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.note import COSIGNATURE, VerifierKey

@@ -13,10 +13,10 @@ import pytest
 import sqlalchemy as sa
 
 from axis.commands.office.directory import import_
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ChangeKind, ChangeOutcome, ChangeRequestRecord
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.status_rules import ChangeKind, ChangeOutcome, ChangeRequestRecord
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentAccess
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry

@@ -19,6 +19,7 @@ from axis.trust.roles import (
 )
 from tests.support.paths import CHECKOUT
 from tests.support.project import commands, committed
+from tests.support.releases import unpack_source
 
 
 def test_every_command_has_a_declaration() -> None:
@@ -67,11 +68,7 @@ print(json.dumps({
 
 
 def test_the_derived_tables_have_every_row_of_version_1_2(tmp_path) -> None:
-    words = ["git", "archive", "ff58e70", "axis", "adapters", "migrations", "xsd"]
-    archive = subprocess.run(words, cwd=CHECKOUT, capture_output=True, check=False)
-    if archive.returncode:
-        pytest.skip("the checkout lacks the project's history")
-    subprocess.run(["tar", "-x"], cwd=tmp_path, input=archive.stdout, check=True)
+    unpack_source("ff58e70", tmp_path)
     old, new = (
         json.loads(subprocess.check_output([sys.executable, "-c", TABLES], cwd=folder))
         for folder in (tmp_path, CHECKOUT)

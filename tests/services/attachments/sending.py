@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.services.packages.waiting import wait_for_verdicts
 from tests.support.documents import H14
 from tests.support.installation import Installation

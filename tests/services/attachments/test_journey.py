@@ -9,7 +9,7 @@ from datetime import timedelta
 
 import pytest
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.errors import AxisError
 from axis.ledger.events import LedgerEvent
 from axis.services.attachments.cleanup import clean_up_attachments

@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.envelope.values import StatusCode
 from axis.ledger.entry import EntrySealer, format_entry_time
 from axis.services.accounts.os_account import get_os_account

@@ -25,8 +25,8 @@ from msgspec import structs
 from signxml.verifier import SignatureConfiguration
 from signxml.xades import XAdESVerifier
 
-from axis.delivery.ids import derive_package_id
-from axis.delivery.values import Package
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.model.values import Package
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent

@@ -18,7 +18,7 @@ import sqlalchemy as sa
 from click.testing import CliRunner
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, parse_leaf

@@ -15,9 +15,9 @@ from lxml import html
 from openpyxl import load_workbook
 from pypdf import PdfReader
 
-from axis.delivery.states import DeliveryState
-from axis.delivery.tasks import OfficeTask
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.tasks.derivation import OfficeTask
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.importing import plan_office_import
 from axis.directory.scope import build_province_scope

@@ -10,9 +10,9 @@ from uuid import UUID, uuid4
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import DeliveryState, OperatorAction
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import DeliveryState, OperatorAction
 from axis.ledger.opening import verify_entry_opening
 from axis.services.deliveries.actions import ActionResult, apply_operator_action
 from axis.services.search.trace.history import load_document_history

@@ -9,9 +9,9 @@ from uuid import uuid4
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import DeliveryState, OperatorAction
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import DeliveryState, OperatorAction
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
 from axis.directory.systems import plan_office_assignment

@@ -10,7 +10,7 @@ from msgspec import structs
 
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.topology import DELIVERY_EXCHANGE, declare_system_queues, declare_topology
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.services.deliveries.requeue import requeue_deliveries
 from axis.settings import SchedulerSettings

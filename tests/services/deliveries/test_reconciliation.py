@@ -8,7 +8,7 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError
 from axis.services.deliveries.reconciliation import (
     DeliveredDocument,

@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 
 import sqlalchemy as sa
 
-from axis.delivery.backoff import NotificationHealth
-from axis.delivery.reach import LastSystemActivity
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.backoff import NotificationHealth
+from axis.delivery.transport.states import DeliveryState
+from axis.directory.reach import LastSystemActivity
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.systems import list_last_requests, save_last_requests, save_queue_health

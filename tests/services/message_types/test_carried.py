@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.envelope.types.compose import MessageAttachmentFile
 from axis.envelope.values import DocumentId, StatusCode
 from axis.services.deliveries.mailbox import fetch_delivery, list_pending_deliveries

@@ -9,7 +9,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.errors import FaultCategory, Refusal
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent

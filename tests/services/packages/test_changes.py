@@ -8,9 +8,9 @@ from uuid import UUID
 import pytest
 from msgspec.structs import replace
 
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ChangeKind, ChangeOutcome
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.status_rules import ChangeKind, ChangeOutcome
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
 from axis.directory.values import SuccessionKind, to_micros

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.services.packages.urgency import SCANNED_BYTES, PriorityScanner
 from tests.support.documents import document, package
 

@@ -17,7 +17,7 @@ from adapters.tools.chaos.search.papers import CODES, PAPERS
 from adapters.tools.chaos.search.scene import NAMES
 from axis.delivery.document_state import derive_document_state
 from axis.delivery.invariants import find_violations
-from axis.delivery.restores import REPAIR_ROUTED_AT
+from axis.delivery.model.restores import REPAIR_ROUTED_AT
 from axis.ledger.gap import GapStatement, build_gap_entry
 from axis.services.packages.commit import commit_batch
 from axis.services.recovery.items import make_item

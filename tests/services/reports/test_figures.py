@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.services.reports.closing import close_period, correct_closed_report, get_period_report

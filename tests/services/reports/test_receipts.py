@@ -12,7 +12,7 @@ import msgspec
 import openpyxl
 import sqlalchemy as sa
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.services.reports.closing import correct_closed_report, get_period_report
 from axis.services.reports.deadlines import list_deadline_compliance

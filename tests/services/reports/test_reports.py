@@ -12,8 +12,8 @@ import pytest
 from click.testing import CliRunner
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.services.reports.daily import (
     DailyTallies,

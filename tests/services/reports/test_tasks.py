@@ -13,8 +13,8 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.states import DeliveryState, OperatorAction
-from axis.delivery.tasks import OfficeTask
+from axis.delivery.tasks.derivation import OfficeTask
+from axis.delivery.transport.states import DeliveryState, OperatorAction
 from axis.delivery.workdays import WorkdayCalendar
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import (

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.store.engine import transaction
 from axis.store.reminders import lock_deliveries_to_remind
 from axis.store.retention import list_pending_removals, list_purgeable_bodies

@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError
 from axis.services.audit.consistency import check_consistency
 from axis.services.deliveries.mailbox import fetch_delivery

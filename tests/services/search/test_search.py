@@ -13,8 +13,8 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner
 
-from axis.delivery.progress import DocumentProgress
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.progress import DocumentProgress
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
 from axis.errors import AxisError
 from axis.formats.spelling import extract_search_words

@@ -12,8 +12,8 @@ import sqlalchemy as sa
 from click.testing import CliRunner
 
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, DELIVERY_STATE_LABELS
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError

@@ -7,12 +7,12 @@ import sys
 
 import pytest
 
-from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import ANSWER_RULES, STATUS_RULES
+from axis.delivery.model.status_rules import ANSWER_RULES, STATUS_RULES
+from axis.delivery.transport.states import DeliveryEvent, DeliveryState
 from tests.support.paths import CHECKOUT
 from tests.system.faults.points import BY_TESTS
 
-TABLES = ("tests/delivery/test_states.py", "tests/delivery/test_status_rules.py")
+TABLES = ("tests/delivery/transport/test_states.py", "tests/delivery/model/test_status_rules.py")
 
 
 @pytest.fixture(scope="module")
@@ -50,11 +50,11 @@ def test_each_cell_of_a_deliverys_life_is_a_test(names: dict[str, set[str]]) -> 
         for event in DeliveryEvent
         for state in DeliveryState
     }
-    assert due <= names["tests/delivery/test_states.py"]
+    assert due <= names["tests/delivery/transport/test_states.py"]
 
 
 def test_each_cell_of_the_course_of_statuses_is_a_test(names: dict[str, set[str]]) -> None:
-    tests = names["tests/delivery/test_status_rules.py"]
+    tests = names["tests/delivery/model/test_status_rules.py"]
     for before, row in STATUS_RULES.items():
         for comes in row:
             start = f"test_a_status_advances_repeats_or_is_refused[{before}-{comes}-"

@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.services.audit.consistency import check_consistency
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.mailbox import confirm_delivery, fetch_delivery

@@ -16,9 +16,9 @@ from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import IntakeNotice, encode_notice
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import INTAKE_QUEUE, declare_topology, get_system_queue
-from axis.delivery.ids import derive_package_id
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.succession import plan_reorganisation
 from axis.directory.systems import plan_office_assignment

@@ -10,7 +10,7 @@ import pytest
 from axis.store.engine import get_head_revision, open_engine
 from axis.store.migrate import upgrade_schema
 from tests.support.mailbox import wait_for
-from tests.support.paths import CHECKOUT
+from tests.support.releases import unpack_source
 
 #: It runs in the release's own source tree, with its relay, and reports each verdict.
 TRAFFIC = """
@@ -53,12 +53,7 @@ asyncio.run(main())
 def test_an_earlier_release_keeps_working_during_the_upgrade(
     release, own_postgresql, amqp_url, tmp_path
 ):
-    archive = subprocess.run(
-        ["git", "archive", release], cwd=CHECKOUT, capture_output=True, check=False
-    )
-    if archive.returncode:
-        pytest.skip("the checkout lacks the project's history")
-    subprocess.run(["tar", "-x"], cwd=tmp_path, input=archive.stdout, check=True)
+    unpack_source(release, tmp_path)
     url = own_postgresql.create_database("axis").replace("postgresql:", "postgresql+psycopg:")
     (home := tmp_path / "home").mkdir()
     verdicts, environment = tmp_path / "verdicts", os.environ | {"PYTHONPATH": str(tmp_path)}

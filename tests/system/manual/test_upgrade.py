@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 import msgspec
 import pytest
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.services.installation.key_files import create_notary_key
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema

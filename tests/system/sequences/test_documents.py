@@ -9,9 +9,9 @@ import pytest
 from msgspec import structs
 
 from adapters.tools import documents
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryEvent, OperatorAction
-from axis.delivery.transitions import apply_event
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryEvent, OperatorAction
+from axis.delivery.transport.transitions import apply_event
 from axis.envelope.values import (
     BusinessInfo,
     BusinessType,

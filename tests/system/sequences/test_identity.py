@@ -8,7 +8,7 @@ import pytest
 from msgspec import structs
 
 from adapters.tools import documents
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import BusinessInfo, BusinessType, DocumentId, ResponseFor, StatusCode
 from axis.envelope.writer import encode_package

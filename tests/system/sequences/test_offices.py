@@ -9,8 +9,8 @@ from uuid import uuid4
 import pytest
 from msgspec import structs
 
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import DeliveryState, OperatorAction
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import DeliveryState, OperatorAction
 from axis.directory.reorganisations import (
     OfficeReorganisation,
     SuccessorOffice,
@@ -386,7 +386,7 @@ def test_who_gets_a_redirected_update_answers_it(world: World) -> None:
     for package_id in (first, asked):
         world.take(world.deliveries(package_id)[PROVINCE])
     assert world.answer(world.report("15", update, by=PROVINCE)) == "accepted"
-    assert world.outcomes(asked) == ["agreed"]
+    assert sorted(world.outcomes(asked)) == ["agreed", "moot"]  # nobody has the first copy
 
 
 # --- offices own their documents ---

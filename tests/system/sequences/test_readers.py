@@ -8,8 +8,8 @@ import pytest
 from msgspec import structs
 
 from axis.delivery.errors import DeliveryUnknownError
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import OperatorAction
 from axis.delivery.visibility import DocumentAccess
 from axis.directory.values import ReceiveMethod
 from axis.envelope.values import BusinessType, EnvelopeOrganization

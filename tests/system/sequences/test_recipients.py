@@ -8,7 +8,7 @@ import pytest
 import sqlalchemy as sa
 from msgspec import structs
 
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.states import OperatorAction
 from axis.directory.values import ReceiveMethod
 from axis.envelope.values import BusinessInfo, BusinessType, ReplacementInfo
 from axis.services.packages.results import find_verdict

@@ -5,7 +5,7 @@ import json
 import pytest
 from msgspec import structs
 
-from axis.delivery.transitions import MAX_DOWNLOADS
+from axis.delivery.transport.transitions import MAX_DOWNLOADS
 from axis.envelope.values import BusinessInfo, BusinessType, ReplacementInfo
 from axis.services.deliveries.mailbox import refuse_delivery
 from tests.support.batch_axis import MINISTRY, OTHER, PROVINCE, change_of

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent
 from axis.ledger.row_check import LedgerFinding, LedgerFindingKind

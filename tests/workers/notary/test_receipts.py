@@ -12,10 +12,10 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
-from axis.delivery.ids import derive_delivery_id, derive_package_id
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.ids import derive_delivery_id, derive_package_id
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent

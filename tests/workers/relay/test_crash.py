@@ -14,7 +14,7 @@ from msgspec import structs
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, parse_notice
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, get_system_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
 from axis.store.packages import find_packages, find_verdicts

@@ -11,7 +11,7 @@ from uuid import UUID
 import pytest
 
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, get_delay_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction
 from axis.store.pending_packages import PendingPackage, list_pending_packages

@@ -14,8 +14,8 @@ from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology, get_system_queue
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
 from axis.ledger.events import LedgerEvent

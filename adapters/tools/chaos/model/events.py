@@ -31,9 +31,9 @@ from adapters.tools.chaos.model.packages import (
     build_attachment,
 )
 from adapters.tools.chaos.model.world import ModelSimulation
-from axis.delivery.causes import QUARANTINED_CAUSE
-from axis.delivery.states import OPEN_STATES, DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.causes import QUARANTINED_CAUSE
+from axis.delivery.transport.states import OPEN_STATES, DeliveryState
 
 CITY_SYSTEM: Final = SYSTEM_BY_OFFICE[CITY_CODE][1]
 TOWN_SYSTEM: Final = SYSTEM_BY_OFFICE[TOWN_CODE][1]

@@ -11,7 +11,7 @@ from adapters.tools.chaos.model.diary import Diary
 from adapters.tools.chaos.model.oracle import DeliveryInvariant, judge_entry, judge_rest
 from adapters.tools.chaos.model.readers import read_sender_view
 from adapters.tools.chaos.model.world import WEBHOOK_SYSTEM, ModelSimulation
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 
 NO_CRASH_INVARIANT: Final = DeliveryInvariant.REST
 TERMINATION_INVARIANT: Final = DeliveryInvariant.REST

@@ -11,7 +11,7 @@ import msgspec
 
 from adapters.client import exchange, flows
 from adapters.tools.chaos.model.records import DatabaseSnapshot
-from axis.delivery.reconciliation import show_carried_deliveries
+from axis.delivery.transport.carriers import show_carried_deliveries
 from axis.ledger.events import LedgerEvent
 
 #: Adapters are imported by name, because the axis must not depend on them.

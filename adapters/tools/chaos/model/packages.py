@@ -26,7 +26,7 @@ from adapters.tools.documents import (
     build_document_envelope,
     build_status_envelope,
 )
-from axis.delivery.ids import derive_package_id
+from axis.delivery.model.ids import derive_package_id
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.types.compose import wrap_payload
 from axis.envelope.values import (

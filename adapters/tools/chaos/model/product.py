@@ -19,12 +19,12 @@ from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import DeliveryNotice, IntakeNotice, parse_notice
 from axis.broker.topology import get_intake_queue, get_system_queue
 from axis.delivery.document_state import DocumentState
-from axis.delivery.ids import PACKAGE_ID_NAMESPACE
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import OperatorAction
-from axis.delivery.tasks import OfficeTask
-from axis.delivery.values import Delivery
+from axis.delivery.model.ids import PACKAGE_ID_NAMESPACE
+from axis.delivery.model.values import Delivery
+from axis.delivery.tasks.derivation import OfficeTask
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import OperatorAction
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
 from axis.services.attachments.cleanup import clean_up_attachments

@@ -14,9 +14,9 @@ from adapters.tools.chaos.model.oracle import (
     ShownRecipient,
 )
 from adapters.tools.chaos.model.world import ModelSimulation
-from axis.delivery.causes import SUPERSEDED_CAUSE
-from axis.delivery.reconciliation import show_carried_deliveries
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.carriers import show_carried_deliveries
+from axis.delivery.transport.causes import SUPERSEDED_CAUSE
+from axis.delivery.transport.states import DeliveryState
 
 _FAILED_STATES: Final = {DeliveryState.REFUSED, DeliveryState.EXPIRED, DeliveryState.UNDELIVERABLE}
 

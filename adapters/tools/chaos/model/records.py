@@ -11,8 +11,8 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
-from axis.delivery.status_rules import ChangeKind, ChangeOutcome, ChangeRequestRecord
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.status_rules import ChangeKind, ChangeOutcome, ChangeRequestRecord
+from axis.delivery.model.values import Delivery, Package
 from axis.store.deliveries import row_to_delivery
 from axis.store.engine import transaction
 from axis.store.packages import row_to_package

@@ -12,7 +12,7 @@ from adapters.tools.chaos.model.fault_injection import SimulatedCrash
 from adapters.tools.chaos.model.packages import ModelPackage
 from adapters.tools.chaos.model.world import WEBHOOK_SYSTEM, ModelSimulation
 from axis.broker.topology import get_intake_queue
-from axis.delivery.lanes import PriorityLane
+from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import AxisError, FaultCategory
 
 

@@ -19,8 +19,8 @@ from adapters.tools.chaos.model.invariants import (
     check_webhook_notification,
 )
 from adapters.tools.chaos.model.world import ModelSimulation
-from axis.delivery.states import OPEN_STATES, DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.states import OPEN_STATES, DeliveryState
 from axis.errors import AxisError, FaultCategory
 
 #: Events at the end of each history, after which every delivery must have ended.

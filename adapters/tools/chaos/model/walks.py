@@ -29,7 +29,7 @@ from adapters.tools.chaos.model.steps import (
     execute_event,
 )
 from adapters.tools.chaos.model.world import ModelSimulation
-from axis.delivery.states import OPEN_STATES
+from axis.delivery.transport.states import OPEN_STATES
 
 DELIVERY_INVARIANT: Final = DeliveryInvariant.ARRIVAL
 VERDICT_INVARIANT: Final = DeliveryInvariant.REST

@@ -35,10 +35,10 @@ from adapters.tools.chaos.model.loop import SimulatedLoop
 from adapters.tools.chaos.model.packages import GROUP_ADDRESS, ModelPackage, ModelPackageCache
 from adapters.tools.chaos.model.records import DatabaseSnapshot, read_snapshot
 from axis.broker.notices import IntakeNotice
-from axis.delivery.ids import derive_package_id
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.packages.peer_headers import parse_peer_headers

@@ -22,14 +22,16 @@ class Copy(NamedTuple):
 class Diary(Intent):
     """The records of the people in one history. Offices and addresses are the letters A to C."""
 
-    successor: str = "A"  #: the office to which the address A leads
     copies: tuple[Copy, ...] = ()  #: those that were not given back, in the order of downloading
     seen: frozenset[tuple[str, str]] = frozenset()  #: each office and paper ever downloaded
     #: offices and papers that the office may get again, because it may have given them back
     doubtful: frozenset[tuple[str, str]] = frozenset()
+    #: offices and the papers that they had when they downloaded a withdrawal
+    asked_back: frozenset[tuple[str, str]] = frozenset()
     #: offices and withdrawals that named only some of the office's addresses
     partial: frozenset[tuple[str, str]] = frozenset()
     said: dict[tuple[str, str], str] = field(default_factory=dict)  #: the last status about a paper
+    agreed: frozenset[str] = frozenset()  #: the withdrawals that stood when A agreed to one
     acts: tuple[str, ...] = ()  #: what the operator has done
 
     def __copy__(self) -> Diary:
@@ -104,8 +106,7 @@ class Diary(Intent):
     def get_key(self) -> object:
         """Return a value that is equal for diaries that have the same future."""
         copies = sorted(self.copies, key=lambda copy: self.lead(copy.office))
-        sets = map(
-            sorted, (self.seen, self.doubtful, self.partial, self.repeated, self.said.items())
-        )
+        notes = self.seen, self.doubtful, self.asked_back, self.partial, self.repeated
+        sets = [*map(sorted, (*notes, self.said.items())), sorted(self.agreed)]
         recalled = self.recalled and sorted(self.recalled)
         return self.sent, sorted(self.decisions.items()), recalled, copies, *sets, self.acts

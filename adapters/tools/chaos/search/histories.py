@@ -27,7 +27,12 @@ from adapters.tools.chaos.search.papers import (
 from adapters.tools.chaos.search.scene import LABELS, NAMES
 from adapters.tools.chaos.search.sender import SenderEvents
 from axis.delivery.document_state import derive_document_state
-from axis.delivery.states import FINAL_STATES, DeliveryEvent, DeliveryState, OperatorAction
+from axis.delivery.transport.states import (
+    FINAL_STATES,
+    DeliveryEvent,
+    DeliveryState,
+    OperatorAction,
+)
 
 _EVENT_INTERVAL: Final = timedelta(minutes=5)  #: longer than every tolerance for clocks
 _FINAL_EVENTS: Final = (
@@ -63,13 +68,14 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
         if self._delayed and event not in PAPERS:
             return False
         self.now += _EVENT_INTERVAL
+        has_overtaken = self._delayed is not None
         if not EVENTS[event](self):
             return False
         if not event.endswith(("takes", "fetches")):
             at = self.now + timedelta(seconds=1)
             has_rested = self.axis.run_scheduler(at, after_revocation=event == "revoke")
             require(has_rested, "rest", "the scheduler never comes to rest")
-            self._check_mailboxes(event)
+            self._check_mailboxes(event, has_overtaken=has_overtaken)
         return True
 
     def finish(self) -> None:
@@ -80,7 +86,7 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
         if self._delayed:
             self._validate_delayed()
             self.axis.run_scheduler(self.now + timedelta(seconds=1))
-            self._check_mailboxes("")
+            self._check_mailboxes("", has_overtaken=True)
         steps, before = 0, -1
         while steps > before:
             before = steps
@@ -90,10 +96,11 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
                     require(steps < _MAX_FINAL_STEPS, "rest", f"{event} can be repeated for ever")
         self._judge()
 
-    def _check_mailboxes(self, event: str) -> None:
+    def _check_mailboxes(self, event: str, *, has_overtaken: bool) -> None:
         diary, listed, stalled = self.diary, {}, {DeliveryState.HELD, DeliveryState.PARKED}
         # A package may follow an earlier one that has been set aside, or that has just ended.
         is_stalled = any(delivery.state in stalled for delivery in self.axis.list_deliveries())
+        is_stalled |= has_overtaken  # or one that a late withdrawal has just stopped
         is_stalled |= event in {"release", "queue works", "expire", "give up"}
         for system_id in _SYSTEMS:
             ahead: list[str] = []
@@ -205,10 +212,20 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
                 for r in requests
             ),
             *(
-                [key, address.code, [(d.kind, d.package_id.int) for d in address.decisions]]
+                [key, address.code, [(k.int, rank(at)) for k, at in address.former_fetches]]
                 for document in documents.documents.values()
                 for key, recipient in document.recipients.items()
                 for address in recipient.addresses
+            ),
+            *(
+                [
+                    s.package_id.int,
+                    rank(s.at),
+                    *map(sorted, (s.to, s.takes, s.stands_for)),
+                    sorted(s.omits),
+                ]
+                for document in documents.documents.values()
+                for s in document.statements
             ),
         ]
         notes = self.diary.get_key(), self.is_urgent, self.uses_group, bool(self._delayed)

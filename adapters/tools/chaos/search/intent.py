@@ -34,6 +34,11 @@ class Intent:
     left_out: frozenset[tuple[str, str]] = frozenset()
     #: those of ``left_out`` about whose address nothing has been decided since
     stayed: frozenset[tuple[str, str]] = frozenset()
+    successor: str = "A"  #: the office to which the address A leads
+    is_redirected: bool = False  #: an operator, and no reorganisation, has chosen that office
+    #: the withdrawals that name the successor of A, and so A too
+    inherited: frozenset[str] = frozenset()
+    blocked: frozenset[str] = frozenset()  #: the texts that are in quarantine
     #: the updates that were recalled on their own; None once a resubmission has left that open
     recalled: frozenset[str] | None = frozenset()
 
@@ -60,10 +65,17 @@ class Intent:
             self.decide(address, Decision(name, gives=True))
         for address in addressees:
             self._offer(address, name)
+        self.note_inheritance(name)
         for address in self.list_withdrawn(name):
             self.decide(address, Decision(name, gives=False))
         if paper.about in UPDATES and self.recalled is not None:
             self._strike_updates(name)
+
+    def note_inheritance(self, name: str) -> None:
+        """Note that a withdrawal from the successor of a closed office also takes from that one."""
+        named = self.list_withdrawn(name)
+        if self.successor in named and "A" not in named and not self.is_redirected:
+            self.inherited |= {name}
 
     def list_given(self, name: str) -> list[str]:
         """Return the addresses to which a paper gives the document. A text gives it to all."""
@@ -73,7 +85,9 @@ class Intent:
     def list_withdrawn(self, name: str) -> list[str]:
         """Return the addresses from which a paper takes the document. Only an update lists them."""
         named = self.decisions.keys() if name in UPDATES else {*self.sent[name]}
-        return sorted(named & {*PAPERS[name].withdraws})
+        return sorted(
+            named & {*PAPERS[name].withdraws} | ({"A"} if name in self.inherited else set())
+        )
 
     def _offer(self, address: str, *names: str) -> None:
         self.offered[address] = self.offered.get(address, frozenset()).union(names)
@@ -83,12 +97,18 @@ class Intent:
         self.stayed = frozenset(pair for pair in self.stayed if pair[0] != address)
         if decision.gives and not self.wishes.get(address):
             self.meant[address] = self._select_given(address, decision)
-            texts = [name for name in self.list_decisive([address]) if PAPERS[name].text]
-            files = [name for name in self.sent if name in FILES]
-            dated = [name for name in self.list_decisive([address]) if PAPERS[name].due_month]
-            needed = (*texts[-1:], *dated[-1:])  # of several equal files, it gets the last
-            self._offer(address, *(files[-1] if name in FILES else name for name in needed))
+            self.offer_current(address)
         self.decisions[address] = (*self.decisions.get(address, ()), decision)
+
+    def offer_current(self, address: str) -> None:
+        """Note that an address gets its last text and due date, and a text that is not blocked."""
+        decisive = self.list_decisive([address])
+        texts = [name for name in decisive if PAPERS[name].text]
+        clean = [index for index, name in enumerate(texts) if PAPERS[name].text not in self.blocked]
+        dated = [name for name in decisive if PAPERS[name].due_month]
+        for name in (*texts[max(clean, default=0) :], *dated[-1:]):
+            same = [n for n in self.sent if n in FILES and PAPERS[n].text == PAPERS[name].text]
+            self._offer(address, same[-1] if same else name)  # of equal files, it gets the last
 
     def _select_given(self, address: str, decision: Decision) -> frozenset[str]:
         """Return what an address gets when a decision makes it a recipient.
@@ -102,7 +122,8 @@ class Intent:
         missed = {other for other in standing if (address, other) not in self.left_out}
         papers = {*self.meant.get(address, ()), *missed}
         if name in self._list_versions() and not decision.is_repeated:
-            papers = {other for other in papers if PAPERS[other].text is None}
+            later = list(self.sent)[list(self.sent).index(name) :]
+            papers = {other for other in papers if PAPERS[other].text is None or other in later}
         return frozenset({*papers, name})
 
     def _strike_updates(self, recall: str) -> None:
@@ -113,6 +134,8 @@ class Intent:
             left = [d for d in self.decisions[address] if d.is_repeated or d.paper not in struck]
             if not (left and left[-1].gives):
                 self.decide(address, Decision(recall, gives=False))
+            elif left[-1].paper in FILES:
+                self.meant[address] |= {n for n in FILES if PAPERS[n] == PAPERS[left[-1].paper]}
 
     def list_standing_withdrawals(self, address: str) -> list[str]:
         """Return the papers that have taken the document from an address since it was given."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from copy import copy
 from dataclasses import replace
@@ -11,9 +11,6 @@ from types import SimpleNamespace
 from typing import Any, Final, Self
 from uuid import UUID
 
-from axis.delivery.causes import EARLIER_VERSION_CAUSE
-from axis.delivery.document import Document
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import (
     DeliveryExpiry,
     DocumentEvent,
@@ -27,13 +24,16 @@ from axis.delivery.events import (
     process_event,
     process_events,
 )
-from axis.delivery.mailboxes import list_mailbox
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.resubmission import Resubmission
-from axis.delivery.routing import RoutingFacts
-from axis.delivery.states import FINAL_STATES, DeliveryEvent
-from axis.delivery.status_rules import REFUSED_STATUS, ChangeRequestRecord
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.document import Document
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import REFUSED_STATUS, ChangeRequestRecord
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.planning.resubmission import Resubmission
+from axis.delivery.transport.causes import EARLIER_VERSION_CAUSE
+from axis.delivery.transport.mailboxes import list_mailbox
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.routing import RoutingFacts
+from axis.delivery.transport.states import FINAL_STATES, DeliveryEvent
 from axis.delivery.versions import filter_blocked_updates
 from axis.directory.change import DirectoryChange, DirectoryFacts
 from axis.directory.snapshot import Directory
@@ -79,6 +79,7 @@ class MemoryAxis:
     def read(self) -> DocumentSet:
         """Return all documents."""
         documents = DocumentSet(_SEALER)
+        documents.directory = self.directory
         documents.packages |= self._packages
         documents.contents |= self._contents
         documents.quarantined |= self._quarantined
@@ -87,6 +88,10 @@ class MemoryAxis:
             documents.load_document(_copy_document(document))
         documents.load_deliveries(self._deliveries.values())
         documents.load_requests(self._requests.values())
+        links = Counter(
+            k for d in self._documents.values() for k in {*d.package_ids, *d.change_ids} - {d.id}
+        )
+        documents.shared_changes = {key for key, count in links.items() if count > 1}
         for package in self._packages.values():
             if package.status_code is None:
                 documents.references.setdefault(package.document_id or "", []).append(package.id)
@@ -189,11 +194,11 @@ class MemoryAxis:
         return False
 
     def _get_routing_facts(self) -> Mapping[UUID, RoutingFacts]:
-        asked: dict[UUID, dict[str, bool]] = defaultdict(dict)
+        asked: dict[UUID, dict[tuple[str, str], bool]] = defaultdict(dict)
         for request in self._requests.values():
-            target, offices = self._deliveries[request.delivery_id], asked[request.package_id]
-            is_holder = target.fetched_at is not None and target.office_id == request.office_id
-            offices[request.office_id] = offices.get(request.office_id, False) or is_holder
+            target, places = self._deliveries[request.delivery_id], asked[request.package_id]
+            place = target.address, target.office_id
+            places[place] = places.get(place, False) or target.fetched_at is not None
         return {key: RoutingFacts(asked=asked[key]) for key in self._packages}
 
     def _process(self, events: Iterable[DocumentEvent[object]], now: datetime) -> None:
@@ -219,7 +224,8 @@ class MemoryAxis:
         self._deliveries |= changes.added | changes.updated
         self._requests |= changes.requests
         linked = (link.document_id for link in changes.links)
-        for key in {*changes.new_documents, *linked, *(key for key, _ in changes.recipients)}:
+        changed = (key for key, _ in (*changes.recipients, *changes.statements))
+        for key in {*changes.new_documents, *linked, *changed}:
             document = self._documents[key] = documents.documents[key]
             document.recipients = {k: r for k, r in document.recipients.items() if r.addresses}
 

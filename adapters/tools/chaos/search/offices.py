@@ -11,10 +11,11 @@ from adapters.tools.chaos.search.papers import (
     NAMESAKES,
     PAPERS,
     UPDATES,
+    WITHDRAWALS,
     inspect_status,
 )
 from adapters.tools.chaos.search.scene import Scene
-from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.transport.states import DeliveryEvent, DeliveryState
 
 
 class OfficeEvents(Scene):
@@ -56,6 +57,10 @@ class OfficeEvents(Scene):
             new._replace(is_stored=is_stored),
         )
         diary.seen |= {key}
+        diary.asked_back -= {key}
+        if new.paper in WITHDRAWALS:
+            had = diary.list_copies(diary.get_successor(new.office))
+            diary.asked_back |= {(c.office, c.paper) for c in had if c.paper != new.paper}
         if new.paper not in FILES and key in diary.said:
             del diary.said[key]
             diary.doubtful |= {key}  # its earlier answer may stand
@@ -64,8 +69,9 @@ class OfficeEvents(Scene):
 
     def _return_letter(self, office: str) -> None:
         """Note that an office has returned the document, with all versions sent up to then."""
-        self.diary.give_back(office, {name for name in PAPERS if PAPERS[name].text})
-        self.diary.doubtful |= {(office, LETTER)}
+        texts = {name for name in self.diary.sent if PAPERS[name].text}
+        self.diary.give_back(office, texts)
+        self.diary.doubtful |= {(office, name) for name in texts}
 
     def report(self, code: str) -> bool:
         """Let A report its progress with the letter."""
@@ -76,8 +82,19 @@ class OfficeEvents(Scene):
         if code == "02" and diary.is_doubtful(office, LETTER) and "revoke" in diary.acts:
             return False  # its former successor may have registered the letter for it
         self._submit_status(office, code, LETTER, LETTER)
+        own = [c for c in diary.list_copies(office) if c.office == office and c.paper in FILES]
+        if code == "02" and not own and diary.wishes.get(office):
+            # It has returned the copy of its predecessor, and its own is still to come.
+            diary.said["A", LETTER] = diary.said.pop((office, LETTER))
         if code == "02":
             self._return_letter(office)
+        else:  # it may have registered a text that its system has not confirmed
+            unsure = [c for c in diary.list_copies(office) if not c.is_stored]
+            unsure = [c for c in unsure if c.paper in NAMESAKES and PAPERS[c.paper].text]
+            diary.doubtful |= {(office, copy.paper) for copy in unsure}
+            diary.copies = tuple(
+                c._replace(is_stored=True) if c in unsure else c for c in diary.copies
+            )
         return True
 
     def answer(self, code: str, *, names_letter: bool = False, skips_updates: bool = False) -> bool:
@@ -90,13 +107,29 @@ class OfficeEvents(Scene):
         changes = [p for p in dict.fromkeys(copies) if p not in FILES]
         changes = [p for p in changes if not diary.get_word(office, p)]
         if skips_updates:
-            changes = [p for p in changes if "A" in PAPERS[p].withdraws]
+            # Only a withdrawal that asks for something is preferred to a replacement.
+            is_asked = any((office, p) in diary.asked_back for p in copies if PAPERS[p].text)
+            is_rival = "replace" in changes and not (is_asked and not diary.is_wanted(office))
+            # If it asks for nothing, the answer is taken to be about an update.
+            is_rival |= not is_asked and any("A" not in PAPERS[p].withdraws for p in changes)
+            changes = [p for p in changes if "A" in PAPERS[p].withdraws and not is_rival]
         about = next((paper for paper in changes if paper in diary.list_stored(office)), None)
         names_letter |= about in NAMESAKES
-        if about is None or (names_letter and len(changes) > 1):
+        # A change that the system has refused after an earlier download may be meant as well.
+        others = [p for p in diary.sent if diary.has_seen(office, p) and p not in {*FILES, *copies}]
+        others = [p for p in others if not diary.get_word(office, p)]
+        if about is None or (names_letter and len(changes + others) > 1):
             return False
+        is_first_text = not any(PAPERS[name].text for name in copies[: copies.index(about)])
+        if about in UPDATES and is_first_text and diary.has_seen(office, "recall revision"):
+            return False  # the update asks for nothing, so its name stands for its recall
         if not self._submit_status(office, code, about, LETTER if names_letter else about):
             return False
+        had = copies[: copies.index(about)]
+        had += [LETTER] * (diary.is_doubtful(office, LETTER) and diary.has_seen(office, LETTER))
+        had = [name for name in had if name in diary.offered["A"] and not PAPERS[name].withdraws]
+        if code == "15" and PAPERS[about].withdraws and any(PAPERS[name].text for name in had):
+            diary.agreed |= {about, *diary.list_standing_withdrawals("A")}  # one answer settles all
         later = list(diary.sent)[list(diary.sent).index(about) :]
         earlier = set(copies[: copies.index(about)]) & (FILES.difference(later) | UPDATES)
         if code == "15" and (PAPERS[about].withdraws or about == "recall revision"):

@@ -15,9 +15,9 @@ from adapters.tools.chaos.search.papers import (
     PAPERS,
 )
 from adapters.tools.chaos.search.scene import NAMES, Scene
-from axis.delivery.causes import QUARANTINED_CAUSE, QUEUE_CAUSES
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import FINAL_STATES, OperatorAction
+from axis.delivery.transport.causes import QUARANTINED_CAUSE, QUEUE_CAUSES
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import FINAL_STATES, OperatorAction
 from axis.directory import systems
 from axis.directory.change import DirectoryChange
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
@@ -52,6 +52,7 @@ class OperatorEvents(Scene):
             return False
         if action is OperatorAction.GIVE_UP and rows[0].fetched_at:
             self._forget_downloads([self._describe(rows[0])])
+        diary.is_redirected |= is_redirection
         name = action.value.replace("-", " ")
         if action in {OperatorAction.REDIRECT, OperatorAction.GIVE_UP} and name not in diary.acts:
             diary.acts, diary.successor = (
@@ -77,7 +78,13 @@ class OperatorEvents(Scene):
         """Block the attachment of a paper."""
         digest = sha256((PAPERS[name].text or "").encode()).digest()
         block = partial(self.axis.block, digest, self.now)
-        return name in self.diary.sent and self._act(f"block {name}", block)
+        if name not in self.diary.sent or not self._act(f"block {name}", block):
+            return False
+        self.diary.blocked |= {PAPERS[name].text or ""}
+        if name != LETTER:  # C may now need an earlier text; the others were sent every one
+            for address in self.diary.list_wanted("C"):
+                self.diary.offer_current(address)
+        return True
 
     def purge(self, name: str) -> bool:
         """Delete the content of a paper whose deliveries have all ended."""
@@ -118,12 +125,22 @@ class OperatorEvents(Scene):
         """Revoke the merger or division, within the time in which the axis corrects deliveries."""
         if self._reform is None or {"revoke", "expire"} & set(self.diary.acts):
             return False
+        last = self.diary.decisions["A"][-1]
+        if last.paper in self.diary.inherited:
+            return False  # the clerk would have gone on to address A, had it been a recipient
+        self.diary.inherited = frozenset()
         diary = self.diary  # what the wrong office has got or answered is not judged afterwards
         wrong = {paper for office, paper in (*diary.seen, *diary.said) if office == diary.successor}
         diary.doubtful |= {(diary.successor, paper) for paper in wrong}
         diary.doubtful |= {
-            ("A", paper) for office, paper in diary.said if office == diary.successor
+            ("A", name)
+            for office, paper in diary.said
+            if office == diary.successor
+            for name in (paper, LETTER)
         }
+        diary.agreed -= {paper for paper in wrong if ("A", paper) not in diary.said}
+        if diary.said.get((diary.successor, LETTER)) == "02":
+            del diary.said[diary.successor, LETTER]
         diary.successor = "A"
         change = DirectoryChange(added=self._reform.retired, retired=self._reform.added)
         return self._change_directory("revoke", change, "revoke")

@@ -5,11 +5,12 @@ Each ``require`` names an invariant of the delivery reference. No delivery rule 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
+from itertools import takewhile
 from typing import NamedTuple
 
 from adapters.tools.chaos.search.diary import Copy, Diary
-from adapters.tools.chaos.search.papers import LETTER, PAPERS, WITHDRAWALS
+from adapters.tools.chaos.search.papers import LETTER, PAPERS, WITHDRAWALS, Paper
 
 
 class BrokenInvariantError(Exception):
@@ -58,14 +59,16 @@ def check_download(diary: Diary, copy: Copy) -> None:
     require(is_due, "recall-stops", "a withdrawn text is handed over")
 
 
-def check_new_listing(diary: Diary, copy: Copy, ahead: Collection[str], *, is_asked: bool) -> None:
+def check_new_listing(diary: Diary, copy: Copy, ahead: Sequence[str], *, is_asked: bool) -> None:
     """Check a package that appears in a mailbox, behind the papers ``ahead``.
 
     ``is_asked`` says that the sender has just repeated a withdrawal.
     """
-    require(is_asked or copy.paper not in ahead, "once", "a mailbox lists the same file twice")
+    since = takewhile(lambda name: name == copy.paper or name not in WITHDRAWALS, reversed(ahead))
+    require(is_asked or copy.paper not in since, "once", "a mailbox lists the same file twice")
     if copy._replace(is_stored=True) in diary.copies:
         is_doubtful = diary.is_doubtful(diary.lead(copy.office), copy.paper)
+        is_asked |= (copy.office, copy.paper) in diary.asked_back
         require(ahead or is_asked or is_doubtful, "once", "an office gets a file that it has")
 
 
@@ -114,7 +117,7 @@ def _summarize(papers: Sequence[str]) -> tuple[str | None, int | None]:
 def _check_arrival(diary: Diary, office: str, shown: ShownOffice) -> None:
     stored = [name for name in diary.list_stored(office) if name not in (diary.recalled or ())]
     stored = [name for name in stored if not PAPERS[name].text or diary.is_due(office, name)]
-    text, month = _summarize(stored)
+    text, _ = _summarize(stored)
     failed_texts = {PAPERS[name].text for name in shown.failed}
     require(text or any(failed_texts), "arrival", "the office has no text, and nothing has failed")
     if diary.recalled is None:
@@ -123,7 +126,8 @@ def _check_arrival(diary: Diary, office: str, shown: ShownOffice) -> None:
     if due_text not in failed_texts:
         has_text = due_text in {PAPERS[name].text for name in stored}
         require(has_text, "arrival", "the text in force is missing")
-        require(text == due_text, "order", "an older text comes last")
+        last, _ = _summarize(_list_rivals(diary, office, stored, lambda p: p.text == due_text))
+        require(last == due_text, "order", "an older text comes last")
     is_returned = diary.is_doubtful(office, LETTER)
     if (
         text
@@ -132,9 +136,36 @@ def _check_arrival(diary: Diary, office: str, shown: ShownOffice) -> None:
     ):
         has_date = due_month in {PAPERS[name].due_month for name in stored}
         require(has_date, "arrival", "the due date in force is missing")
-        require(month == due_month, "order", "an older due date comes last")
+        _, last_month = _summarize(
+            _list_rivals(diary, office, stored, lambda p: p.due_month == due_month)
+        )
+        require(last_month == due_month, "order", "an older due date comes last")
         months = {recipient.due_month for recipient in shown.recipients if recipient.is_wanted}
-        require(shown.failed or due_month in months, "true-intent", "another due date is shown")
+        has_declined = "16" in diary.said.values()  # it keeps the due date of what it has kept
+        require(
+            shown.failed or (has_declined and not due_month) or due_month in months,
+            "true-intent",
+            "another due date is shown",
+        )
+
+
+def _list_rivals(
+    diary: Diary, office: str, stored: Sequence[str], is_current: Callable[[Paper], bool]
+) -> list[str]:
+    """Return the stored papers that must not come after the current ones.
+
+    What two offices have got apart under their own addresses has no order, even if they merge.
+    """
+    current = {name for name in stored if is_current(PAPERS[name])}
+    meant = (diary.meant[address] for address in diary.list_wanted(office))
+    related = set[str]().union(*(names for names in meant if names & current or not current))
+    copies = [c for c in diary.list_copies(office) if c.is_stored and c.paper in stored]
+    holders = {copy.office for copy in copies if copy.paper in current}
+    return [
+        copy.paper
+        for copy in copies
+        if copy.paper in related or copy.office in holders or not current
+    ]
 
 
 def _check_withdrawals(diary: Diary, office: str, shown: ShownOffice) -> None:
@@ -144,21 +175,26 @@ def _check_withdrawals(diary: Diary, office: str, shown: ShownOffice) -> None:
     if texts and not is_wanted and not has_failed:
         is_told = not WITHDRAWALS.isdisjoint(stored)
         require(is_told, "recall-reaches", "a holder does not get the recall")
-    if diary.recalled and is_wanted and not diary.recalled.isdisjoint(texts):
+    # An office may have got an update only because it removed the office's predecessor,
+    # and one that it has been asked to give back needs no second recall.
+    removals = {n for n in texts if diary.list_addresses(office) & set(PAPERS[n].withdraws)}
+    removals -= {name for other, name in diary.partial if other == office}
+    removals |= {name for other, name in diary.asked_back if diary.get_successor(other) == office}
+    if (
+        diary.recalled
+        and is_wanted
+        and not has_failed
+        and not diary.recalled.isdisjoint({*texts} - removals)
+    ):
         is_told = "recall revision" in {*stored, *shown.failed}
         require(is_told, "recall-reaches", "a holder does not get the recall of an update")
-    relevant = [n for n in stored if n in texts or PAPERS[n].gives or diary.withdraws(n, office)]
+    relevant = [n for n in stored if n in texts or diary.withdraws(n, office)]
     if not (texts and relevant) or shown.failed or "replace" in diary.sent:
         return
     last = relevant[-1]
     # A recall stands, and is delivered, as long as it applies to one of the office's addresses.
     is_cancelled = all(diary.wishes[address] for address in diary.list_addresses(office))
-    if (
-        is_wanted
-        and is_cancelled
-        and diary.get_word(office, last) != "16"
-        and not PAPERS[last].text
-    ):
+    if is_wanted and is_cancelled and not PAPERS[last].text:
         require(not diary.withdraws(last, office), "order", "a cancelled recall comes last")
     if not is_wanted and "16" not in diary.said.values():
         after = stored[len(stored) - stored[::-1].index(texts[-1]) :]
@@ -171,7 +207,8 @@ def _check_reception(diary: Diary, office: str, shown: ShownOffice) -> None:
     received = [recipient for recipient in shown.recipients if recipient.reception == "received"]
     for recipient in () if diary.is_doubtful(office, LETTER) else received:
         text = PAPERS[recipient.version or LETTER].text
-        require(text in texts, "true-reception", "shown as received, but the office lacks it")
+        is_held = text in texts or diary.is_doubtful(office, recipient.version)
+        require(is_held, "true-reception", "shown as received, but the office lacks it")
     stored = [name for name in diary.list_stored(office) if not PAPERS[name].withdraws]
     is_doubtful = diary.is_doubtful(office)
     if _summarize(stored)[0] and not is_doubtful and diary.get_word(office, LETTER) != "02":
@@ -186,6 +223,9 @@ def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
             is_open = (office, paper) not in diary.said or paper in shown.failed
             require(is_open, "true-answers", "an answer is lost")
             has_returned = diary.get_word(office, LETTER) == "02" and not diary.has_letter(office)
+            has_returned &= (
+                len(diary.list_addresses(office)) == 1
+            )  # else it returned one of two copies
             require(not has_returned, "able-to-act", "the office is asked about what it returned")
         elif outcome in {"agreed", "refused"}:
             # One answer settles several requests to give back the whole document.
@@ -194,7 +234,9 @@ def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
             ]
             words = {diary.get_word(office, name) for name in (paper, *same)}
             code = "15" if outcome == "agreed" else "16"
-            is_said = code in words or diary.is_doubtful(office, paper)
+            is_said = code in words or any(
+                diary.is_doubtful(office, name) for name in (paper, *same)
+            )
             require(is_said, "true-answers", f"shown as {outcome}, which the office did not say")
     word = diary.get_word(office, LETTER)
     if (

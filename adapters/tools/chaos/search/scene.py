@@ -16,11 +16,11 @@ from adapters.tools.chaos.search.papers import (
     PAPERS,
 )
 from axis.broker.notices import IntakeNotice
-from axis.delivery.document import Document
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.ids import derive_package_id
-from axis.delivery.restores import REPAIR_ROUTED_AT
-from axis.delivery.values import Delivery
+from axis.delivery.model.document import Document
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.model.restores import REPAIR_ROUTED_AT
+from axis.delivery.model.values import Delivery
 from axis.directory import systems
 from axis.directory.change import DirectoryChange
 from axis.directory.groups import OfficeGroups

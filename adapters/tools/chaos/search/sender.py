@@ -61,10 +61,13 @@ class SenderEvents(Scene):
         if "recall revision" in diary.sent and (name in UPDATES or paper.about != LETTER):
             diary.recalled = None
         is_new = name in self._inherited and name not in FILES  # a change from another system
+        if is_new:
+            diary.note_inheritance(name)
         for address, wish in diary.wishes.items():
-            listed = diary.list_withdrawn(name) if wish else diary.list_given(name)
-            if is_new and address in listed:
-                diary.decide(address, Decision(name, gives=not wish))
+            if is_new and address in diary.list_withdrawn(name):
+                diary.decide(address, Decision(name, gives=False))
+            elif is_new and address in diary.list_given(name):
+                diary.decide(address, Decision(name, gives=True))
             elif self._renews_withdrawal(name, address) if wish else self._cancels(name, address):
                 diary.decide(address, Decision(name, gives=not wish, is_repeated=True))
             if paper.text and name in diary.offered[address]:
@@ -75,7 +78,8 @@ class SenderEvents(Scene):
     def _cancels(self, name: str, address: str) -> bool:
         """Return whether a resubmitted text cancels the withdrawals from an address.
 
-        It overrides no removal, and no recall from an office that has the file or has agreed.
+        It overrides no removal, and no recall from an office that has the file or its
+        replacement, or that has agreed.
         """
         diary, office = self.diary, self.diary.lead(address)
         withdrawals = diary.list_standing_withdrawals(address)
@@ -83,10 +87,11 @@ class SenderEvents(Scene):
         is_removed |= address in PAPERS[name].withdraws
         if is_removed or not (PAPERS[name].text and name in diary.offered[address]):
             return False
-        has_text = any(copy.paper == name for copy in diary.list_copies(office))
-        has_agreed = any(diary.get_word(office, other) == "15" for other in withdrawals)
-        had_text = any(diary.has_seen(office, other) for other in PAPERS if PAPERS[other].text)
-        return not (has_text or (has_agreed and had_text))
+        has_text = any(copy.paper in {name, "replace"} for copy in diary.list_copies(office))
+        if name not in diary.meant[address]:  # an earlier withdrawal has made way for another text
+            withdrawals += [d.paper for d in diary.decisions[address] if not d.gives]
+        has_agreed = office == diary.lead("A") and not diary.agreed.isdisjoint(withdrawals)
+        return not (has_text or has_agreed)
 
     def _renews_withdrawal(self, name: str, address: str) -> bool:
         """Return whether a resubmitted withdrawal applies again. It spares a later text."""

@@ -21,7 +21,8 @@ _FREQUENT_EVENTS: Final = ("A takes",) * 4
 
 def walk_history(events: Sequence[str], length: int, seed: int) -> Counterexample | None:
     """Run one random history, and return a minimal part of it that breaks the same invariant."""
-    found = replay_history(choose_history(events, length, seed))
+    chosen, history = _walk(events, length, seed)
+    found = replay_history(chosen) if history is None or replay_history([], history) else None
     if found is None:
         return None
 
@@ -37,6 +38,11 @@ def choose_history(events: Sequence[str], length: int, seed: int) -> list[str]:
 
     The history ends early if an event breaks an invariant, or if no event is possible.
     """
+    return _walk(events, length, seed)[0]
+
+
+def _walk(events: Sequence[str], length: int, seed: int) -> tuple[list[str], History | None]:
+    """Return random events, and their result unless the last one breaks an invariant."""
     chance = random.Random(seed)  # noqa: S311  the seed must reproduce the history
     history, chosen, choices = History(MemoryAxis()), list[str](), [*events, *_FREQUENT_EVENTS]
     for _ in range(length):
@@ -48,9 +54,9 @@ def choose_history(events: Sequence[str], length: int, seed: int) -> list[str]:
                     if following.apply(event):
                         break
             except (BrokenInvariantError, AxisError):
-                return [*chosen, event]
+                return [*chosen, event], None
         else:
             break
         history = following
         chosen.append(event)
-    return chosen
+    return chosen, history

@@ -22,7 +22,7 @@ from adapters.tools.demo.showcase.country import (
 from adapters.tools.demo.showcase.documents import DocumentWriter, OutgoingPackage
 from adapters.tools.demo.showcase.replay import ReplayedAxis
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.transport.states import DeliveryEvent
 from axis.delivery.workdays import WorkdayCalendar
 from axis.envelope.values import DocumentEnvelope, StatusCode
 

@@ -32,8 +32,8 @@ from adapters.tools.demo.showcase.subjects import (
     DocumentTopic,
 )
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import DeliveryEvent, OperatorAction
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import DeliveryEvent, OperatorAction
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.values import SuccessionKind, to_micros

@@ -25,7 +25,7 @@ from adapters.tools.demo.showcase.processes import START_TIMEOUT_S, build_start_
 from adapters.tools.demo.showcase.replay import ReplayedAxis
 from adapters.tools.demo.showcase.subjects import CENTRAL_TOPICS, PROVINCIAL_TOPICS, UPWARD_TOPICS
 from adapters.tools.demo.showcase.traffic import DocumentSource
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.transport.states import DeliveryEvent
 from axis.services.accounts.admin_actions import set_roles
 from axis.services.accounts.os_account import get_os_account
 from axis.services.installation.key_files import write_key_file

@@ -14,9 +14,9 @@ import sqlalchemy as sa
 from adapters.tools.demo.showcase.documents import OutgoingPackage
 from axis import VIETNAM_TIMEZONE
 from axis.broker.notices import IntakeNotice
-from axis.delivery.ids import derive_package_id
-from axis.delivery.reach import LastSystemActivity
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.model.ids import derive_package_id
+from axis.delivery.transport.states import DeliveryEvent
+from axis.directory.reach import LastSystemActivity
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
 from axis.services.attachments.inspection.guard import AttachmentGuard

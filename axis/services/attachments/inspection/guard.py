@@ -13,7 +13,7 @@ from axis.delivery.admission.admit import (
     AdmittedAttachment,
 )
 from axis.delivery.admission.national import check_national_attachments
-from axis.delivery.quarantine import QuarantinePolicy
+from axis.delivery.transport.quarantine import QuarantinePolicy
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.library_damage import is_damaged_by_library

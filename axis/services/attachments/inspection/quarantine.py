@@ -10,10 +10,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.events import PackageBlock, process_event
-from axis.delivery.quarantine import can_quarantine, quarantine_delivery
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.change_set import DeliveryChanges
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.quarantine import can_quarantine, quarantine_delivery
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer

@@ -8,7 +8,7 @@ from typing import Final
 
 import msgspec
 
-from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.transport.causes import DELIVERY_CAUSES
 from axis.errors import load_error_catalogue
 from axis.ledger.canonical import encode_canonical
 from axis.services.accounts import action_texts

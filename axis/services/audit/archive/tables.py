@@ -13,7 +13,7 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
 from axis.formats.writing import write_csv

@@ -14,9 +14,9 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.document import is_change
-from axis.delivery.restores import REPAIR_PERIOD
-from axis.delivery.values import Package
+from axis.delivery.model.document import is_change
+from axis.delivery.model.restores import REPAIR_PERIOD
+from axis.delivery.model.values import Package
 from axis.envelope.errors import EnvelopeError
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint

@@ -12,11 +12,11 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText, translated
-from axis.delivery.causes import describe_reason
 from axis.delivery.document_state import DocumentState, ReceptionState
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import SENDER_STATUSES
+from axis.delivery.model.status_rules import SENDER_STATUSES
+from axis.delivery.transport.causes import describe_reason
+from axis.delivery.transport.states import DeliveryState
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf

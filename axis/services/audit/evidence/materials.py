@@ -10,7 +10,7 @@ import msgspec
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.errors import AxisError
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent

@@ -14,7 +14,7 @@ from typing import Final
 import msgspec
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import OUTCOME_CAUSES
+from axis.delivery.transport.causes import OUTCOME_CAUSES
 from axis.ledger.events import LedgerEvent
 
 _PENDING: Final = BilingualText(en="waiting to be fetched", vi="đang chờ nơi nhận tải về")

@@ -9,8 +9,12 @@ from datetime import datetime
 from typing import Final
 
 from axis.bilingual import untranslated
-from axis.delivery.causes import DUPLICATE_CAUSE, NATIONAL_SENDER_CAUSE, UNWANTED_COPY_CAUSE
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
+from axis.delivery.transport.causes import (
+    DUPLICATE_CAUSE,
+    NATIONAL_SENDER_CAUSE,
+    UNWANTED_COPY_CAUSE,
+)
 from axis.errors import Lang
 from axis.ledger.events import LedgerEvent
 from axis.ledger.receipt import VerifiedReceipt

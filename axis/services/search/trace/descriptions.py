@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.values import Package
+from axis.delivery.model.values import Package
 from axis.envelope.errors import TypeUnknownError
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.types.rules import BilingualLabel, MessageTypeRules

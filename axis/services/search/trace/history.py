@@ -11,13 +11,13 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import LinkCause
-from axis.delivery.document import Document
-from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import DocumentState, RecipientState, derive_related_states
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import ANSWER_STATUSES, ChangeRequestRecord
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.document import Document
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import ANSWER_STATUSES, ChangeRequestRecord
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.transport.causes import LinkCause
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentScope, drop_confidential
 from axis.directory.codes import list_code_spellings
 from axis.envelope.types.registry import TypeRegistry
@@ -101,6 +101,7 @@ class DocumentHistory:
     def derive_states(self) -> list[DocumentState]:
         """Return the state of each document, as far as this history shows it."""
         documents = DocumentSet()
+        documents.is_partial = True
         documents.packages |= {package.id: package for package in self.packages}
         documents.contents |= self.contents
         documents.refused_at |= self.refused_at
@@ -211,7 +212,7 @@ def _list_packages(
         if package.status_code not in ANSWER_STATUSES or package.about_package_id is None
     }
     about = None
-    if documents.loaded_addresses is not None:  # a sample
+    if documents.is_partial:  # a sample
         about = [delivery.id for delivery in documents.list_deliveries(packages.values())]
     statuses = list_package_statuses(
         connection, list(packages), limit=max(0, limit - len(packages)), delivery_ids=about

@@ -7,8 +7,6 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.causes import DELIVERY_CAUSES, LINK_CAUSES
-from axis.delivery.document import is_recall, is_update
 from axis.delivery.document_state import (
     DocumentOutcome,
     DocumentState,
@@ -16,16 +14,18 @@ from axis.delivery.document_state import (
     RecipientState,
     RequestState,
 )
-from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, REQUEST_OUTCOME_LABELS
-from axis.delivery.status_rules import (
+from axis.delivery.model.document import is_recall, is_update
+from axis.delivery.model.status_rules import (
     REFUSED_STATUS,
     UNANSWERED_OUTCOMES,
     ChangeKind,
     ChangeOutcome,
 )
-from axis.delivery.transitions import MAX_DOWNLOADS
-from axis.delivery.values import Delivery, Package
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.national.doubts import DELIVERY_DOUBTS
+from axis.delivery.transport.causes import DELIVERY_CAUSES, LINK_CAUSES
+from axis.delivery.transport.transitions import MAX_DOWNLOADS
 from axis.envelope.types.rules import BilingualLabel
 from axis.errors import Lang
 

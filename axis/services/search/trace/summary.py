@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import OUTCOME_CAUSES
 from axis.delivery.labels import DELIVERY_STATE_LABELS
-from axis.delivery.progress import DocumentProgress
-from axis.delivery.states import DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.causes import OUTCOME_CAUSES
+from axis.delivery.transport.progress import DocumentProgress
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import Lang
 from axis.services.search.trace.timeline import PackageTimeline
 

@@ -10,24 +10,24 @@ from typing import Final
 from uuid import UUID
 
 from axis.bilingual import BilingualText, untranslated
-from axis.delivery.causes import (
+from axis.delivery.document_state import DocumentState, show_reported_statuses
+from axis.delivery.labels import BUSINESS_STATUS_LABELS
+from axis.delivery.model.document import is_recall
+from axis.delivery.model.status_rules import (
+    ANSWER_STATUSES,
+    REGISTERED_STATUSES,
+    ChangeRequestRecord,
+)
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.national.doubts import DELIVERY_DOUBTS
+from axis.delivery.transport.causes import (
     DUPLICATE_CAUSE,
     OUTCOME_CAUSES,
     UNWANTED_COPY_CAUSE,
     describe_reason,
 )
-from axis.delivery.document import is_recall
-from axis.delivery.document_state import DocumentState, show_reported_statuses
-from axis.delivery.doubts import DELIVERY_DOUBTS
-from axis.delivery.labels import BUSINESS_STATUS_LABELS
-from axis.delivery.progress import DocumentProgress, summarize_progress
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import (
-    ANSWER_STATUSES,
-    REGISTERED_STATUSES,
-    ChangeRequestRecord,
-)
-from axis.delivery.values import Delivery, Package
+from axis.delivery.transport.progress import DocumentProgress, summarize_progress
+from axis.delivery.transport.states import DeliveryState
 from axis.errors import Lang
 from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
@@ -141,6 +141,10 @@ TEXTS_BY_REASON: Final[Mapping[str, BilingualText]] = {
     "reordered": BilingualText(
         en="queued again for {to}, so that the versions of the document arrive in order",
         vi="đã xếp lại hàng đợi chuyển đến {to} để các phiên bản của văn bản đến đúng thứ tự",
+    ),
+    "given-again": BilingualText(
+        en="queued again for {to}, which had been asked to return the document",
+        vi="đã chuyển lại đến {to}, do trước đó nơi nhận đã nhận yêu cầu thu hồi văn bản",
     ),
     "national-sender": BilingualText(
         en="received from the national axis, which reports {by} as the sender",

@@ -9,9 +9,9 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.deadlines import DeliveryDeadlines
-from axis.delivery.states import FINAL_STATES
-from axis.delivery.values import Delivery
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.deadlines import DeliveryDeadlines
+from axis.delivery.transport.states import FINAL_STATES
 from axis.errors import Lang
 from axis.services.search.trace.waiting import DeliveryExplanation, explain_delivery
 from axis.settings import Settings

@@ -12,8 +12,10 @@ from typing import Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
-from axis.delivery.backoff import NotificationHealth
-from axis.delivery.causes import (
+from axis.delivery.model.status_rules import REFUSED_STATUS
+from axis.delivery.model.values import Delivery
+from axis.delivery.transport.backoff import NotificationHealth
+from axis.delivery.transport.causes import (
     DELIVERY_CAUSES,
     LINK_CAUSES,
     PEER_REFUSED_CAUSE,
@@ -25,10 +27,8 @@ from axis.delivery.causes import (
     LinkCause,
     ResponsibleParty,
 )
-from axis.delivery.reach import LastSystemActivity
-from axis.delivery.states import OPEN_STATES, DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS
-from axis.delivery.values import Delivery
+from axis.delivery.transport.states import OPEN_STATES, DeliveryState
+from axis.directory.reach import LastSystemActivity
 from axis.directory.values import QUEUED_RECEIVE_METHODS, System
 from axis.errors import Lang
 from axis.store.peers import PeerRecord, PeerRefusalRecord

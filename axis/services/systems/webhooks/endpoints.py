@@ -9,7 +9,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.addresses import has_credentials
-from axis.delivery.backoff import NotificationHealth
+from axis.delivery.transport.backoff import NotificationHealth
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.services.systems.webhooks.addresses import validate_webhook_url

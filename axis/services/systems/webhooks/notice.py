@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from http_message_signatures import HTTPMessageSigner, MappingKeyResolver
 from http_message_signatures.algorithms import ED25519
 
-from axis.delivery.values import ListedDelivery
+from axis.delivery.model.values import ListedDelivery
 
 #: The ``tag`` that receivers must check, so that no other signature by the same key is mistaken for
 #: a notification.

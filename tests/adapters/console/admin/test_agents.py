@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from adapters.gateway.calls import SystemActivityRecorder
-from axis.delivery.agents import AgentReport
+from axis.directory.agents import AgentReport
 from axis.services.systems.calls import list_agent_reports
 from axis.store.engine import transaction
 from axis.store.enrollment import EnrollmentRecord, insert_enrollment

@@ -7,8 +7,8 @@ import pytest
 import sqlalchemy as sa
 
 from adapters.console.admin.catalogue import ADMIN_FORMS
-from axis.delivery.operator_actions import ActionRequest
-from axis.delivery.states import OperatorAction
+from axis.delivery.transport.operator_actions import ActionRequest
+from axis.delivery.transport.states import OperatorAction
 from axis.directory import succession
 from axis.directory.change import DirectoryChange
 from axis.directory.scope import build_province_scope

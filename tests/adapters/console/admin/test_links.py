@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
-from axis.delivery.agents import AgentReport
 from axis.delivery.national.records import ListedItem
+from axis.directory.agents import AgentReport
 from axis.errors import AxisError
 from axis.operations.alerts.watch import HealthMonitor
 from axis.services.accounts.admin_actions import (

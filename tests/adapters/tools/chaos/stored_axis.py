@@ -6,8 +6,8 @@ from uuid import uuid4
 import sqlalchemy as sa
 
 from adapters.tools.chaos.search.memory import MemoryAxis
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.states import DeliveryEvent
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.transport.states import DeliveryEvent
 from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.quarantine import block_file
 from axis.services.deliveries.actions import apply_operator_action

@@ -12,11 +12,15 @@ from adapters.tools.chaos.model.invariants import WEBHOOK_INVARIANT
 from adapters.tools.chaos.model.oracle import DeliveryInvariant
 from adapters.tools.chaos.model.permutations import ExplorationResult, explore_scenario
 from adapters.tools.chaos.model.scenarios import SCENARIOS
-from axis.delivery import changes, references, states, statuses, tasks
 from axis.delivery.admission import admit, routes
-from axis.delivery.document_set import DocumentSet
-from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import StatusEffect
+from axis.delivery.matching import references, statuses
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.status_rules import StatusEffect
+from axis.delivery.planning import recording
+from axis.delivery.rules import intent
+from axis.delivery.tasks import derivation as tasks
+from axis.delivery.transport import states
+from axis.delivery.transport.states import DeliveryEvent, DeliveryState
 from axis.services.deliveries import due, mailbox
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
 from axis.services.packages import urgency, validation
@@ -40,13 +44,13 @@ def planted(scene: str, promise: str) -> Callable:
 
 @planted("answers", DeliveryInvariant.TRUE_INTENT)
 def a_recall_from_one_office_takes_the_document_from_all(patch):
-    real = changes._plan_recall
+    real = intent.Intent._take
 
-    def plan_recall(plan, documents, submission, match):
-        everyone = documents.list_deliveries(match.packages)
-        real(plan, documents, submission, replace(match, deliveries=everyone))
+    def take(self, statement, _wish):
+        for wish in self.wishes.values():
+            real(self, statement, wish)
 
-    patch.setattr(changes, "_plan_recall", plan_recall)
+    patch.setattr(intent.Intent, "_take", take)
 
 
 def _skip_in_resubmission(patch, is_skipped):
@@ -130,7 +134,8 @@ def the_rules_of_a_divided_office_are_ignored(patch):
 
 @planted("urgent recall", DeliveryInvariant.RECALL_STOPS)
 def an_urgent_recall_overtakes_its_document(patch):
-    patch.setattr(changes, "_withdraw_from_stub", lambda *_a: None)
+    patch.setattr("axis.delivery.planning.originals.find_stub", lambda *_: None)
+    patch.setattr(recording, "list_early_changes", lambda *_: [])
     patch.setattr(urgency, "_CHANGE_TYPE_PATTERN", urgency.re.compile(rb"(?!)"))
 
 
@@ -209,12 +214,7 @@ def the_first_refusal_counts_instead_of_the_last(patch):
 
 @planted("office added after a revision", DeliveryInvariant.ARRIVAL)
 def an_added_office_gets_the_oldest_version(patch):
-    real = changes.list_current_packages
-
-    def list_current_packages(documents, document, **options):
-        return real(documents, document, **options) and documents.list_versions(document)[:1]
-
-    patch.setattr(changes, "list_current_packages", list_current_packages)
+    patch.setattr(intent, "select_current", lambda _papers, chosen: set(sorted(chosen)[:1]))
 
 
 @planted("quarantine", DeliveryInvariant.TRUE_RECEPTION)

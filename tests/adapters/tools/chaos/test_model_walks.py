@@ -14,7 +14,7 @@ from adapters.tools.chaos.model.walks import (
     run_random_walk,
     shrink_walk,
 )
-from axis.delivery.document_set import DocumentSet
+from axis.delivery.model.document_set import DocumentSet
 from tests.support.paths import CHECKOUT
 
 FALLBACK_SEED = 1

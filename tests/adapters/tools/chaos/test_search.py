@@ -1,4 +1,4 @@
-"""Only the listed short histories break an invariant, and the search would notice any other."""
+"""No short history breaks an invariant, and the search would notice one that did."""
 
 import ast
 import json
@@ -16,39 +16,21 @@ from adapters.tools.chaos.search.explore import EVENT_SETS, explore_histories, r
 from adapters.tools.chaos.search.histories import History
 from adapters.tools.chaos.search.memory import MemoryAxis
 from adapters.tools.chaos.search.scene import ImpossibleEventError
-from axis.delivery import (
-    answers,
-    change_requests,
-    changes,
-    events,
-    planner,
-    reconciliation,
-    references,
-    resubmission,
-)
-from axis.delivery.decisions import record_decision
-from axis.delivery.document import DecisionKind, is_update
-from axis.delivery.document_set import DocumentSet
+from axis.delivery import events
 from axis.delivery.document_state import derive_document_state
 from axis.delivery.invariants import DeliveryInvariant, find_violations
-from axis.delivery.status_rules import ChangeOutcome
+from axis.delivery.matching import answers, references
+from axis.delivery.model.document import is_update
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.planning.office import OfficePlan
+from axis.delivery.rules import intent, mailbox, outcomes, wishes
 from cli import axis as axis_command
 from tests.adapters.tools.chaos.moved_sender import check_story
 from tests.adapters.tools.chaos.stored_axis import StoredAxis
 
-LINES = Path(__file__).with_name("expected_failures.txt").read_text("utf-8").splitlines()
-EXPECTED = [line for line in LINES if line and not line.startswith("#")]
-
 
 def split(text):
     return text.split(", ")
-
-
-def has_known_cause(history):
-    """Return whether a history has a merger, a division, late validation or an update's recall."""
-    return any(
-        event.startswith(("merge", "split", "delay", "recall revision")) for event in history
-    )
 
 
 def require_no_alarm(history):
@@ -70,27 +52,16 @@ def require_no_alarm(history):
         pytest.param("routes", 5, marks=pytest.mark.slow),
     ],
 )
-def test_only_the_expected_histories_break_an_invariant(name, depth):
+def test_no_history_breaks_an_invariant(name, depth):
     result = explore_histories(EVENT_SETS[name], depth)
-    assert [c for c in result.counterexamples if ", ".join(c.history) not in EXPECTED] == []
+    assert result.counterexamples == []
     assert result.states > 3_000
-
-
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a known fault of the delivery rules")
-@pytest.mark.parametrize("names", EXPECTED)
-def test_a_listed_history_is_correct(names):
-    assert replay_history(split(names)) is None
-
-
-def test_short_histories_fail_only_after_a_merger_or_late_validation():
-    assert [h for h in map(split, EXPECTED) if len(h) < 5 and not has_known_cause(h)] == []
 
 
 @pytest.mark.parametrize("depth", [2, pytest.param(3, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("name", ["all", "traffic"])
 def test_the_production_check_raises_no_false_alarm(name, depth):
-    events = [event for event in EVENT_SETS[name] if name == "all" or not has_known_cause([event])]
-    assert explore_histories(events, depth, observe=require_no_alarm).states > 300
+    assert explore_histories(EVENT_SETS[name], depth, observe=require_no_alarm).states > 300
 
 
 # --- the search is complete ---
@@ -172,21 +143,21 @@ PARTS = (
 LONG = "B takes, A refuses, add C, A takes, merge A into B, A refuses, A returns, resend letter"
 
 
-def test_the_checked_histories_reach_every_branch_of_the_planner(tmp_path, province):
-    measured = coverage.Coverage(
-        data_file=None, config_file=False, branch=True, include=[planner.__file__]
-    )
+def test_the_checked_histories_reach_every_branch_of_the_rules(tmp_path, province):
+    files = [module.__file__ for module in (intent, mailbox, outcomes, wishes)]
+    measured = coverage.Coverage(data_file=None, config_file=False, branch=True, include=files)
     with measured.collect():
         for names, depth in PARTS:
             assert explore_histories(split(names), depth).counterexamples == []
         assert replay_history(split(LONG)) is None
         check_story(province, "file move update file fetch")  # only the link delays a file
     measured.json_report(outfile=str(tmp_path / "report.json"))
-    (report,) = json.loads((tmp_path / "report.json").read_text())["files"].values()
+    reports = json.loads((tmp_path / "report.json").read_text())["files"].values()
     missing = {
         name: part["missing_lines"] + part["missing_branches"]
+        for report in reports
         for name, part in report["functions"].items()
-        if name not in {"", "is_planning_needed"}  # the module's own lines, and the links' question
+        if name  # the module's own lines have run before
     }
     assert {name: lines for name, lines in missing.items() if lines} == {}
 
@@ -194,8 +165,8 @@ def test_the_checked_histories_reach_every_branch_of_the_planner(tmp_path, provi
 # --- the search finds faults ---
 
 
-def skip(owner, name):
-    return lambda patch: patch.setattr(owner, name, lambda *_, **__: None)
+def skip(owner, name, result=None):
+    return lambda patch: patch.setattr(owner, name, lambda *_, **__: result)
 
 
 def record_16_as_15(patch):
@@ -204,28 +175,31 @@ def record_16_as_15(patch):
     def apply_answer(documents, request, answer, *others):
         real(documents, request, replace(answer, status_code="15"), *others)
 
-    patch.setattr("axis.delivery.statuses.apply_answer", apply_answer)
+    patch.setattr("axis.delivery.matching.statuses.apply_answer", apply_answer)
 
 
 def ignore_revocations(patch):
     patch.setattr(
-        "axis.delivery.rerouting._stays_with_office", lambda d, *_: d.system_id != "system-a"
+        "axis.delivery.transport.rerouting._stays_with_office",
+        lambda d, *_: d.system_id != "system-a",
     )
-
-
-def ask_without_stopping(patch):
-    patch.setattr(change_requests, "_get_initial_outcome", lambda _: ChangeOutcome.PENDING)
-    patch.setattr(planner, "_stop_unwanted_deliveries", lambda *_: None)
 
 
 def forget_the_holders(patch):
-    patch.setattr(
-        changes, "route_requests", lambda s, _, d: change_requests.route_requests(s, (), d)
-    )
+    real = mailbox._Mailbox._plan_withdrawal
+
+    def plan_withdrawal(self, change, share):
+        return real(self, change, share) if share.code in change.statement.to else None
+
+    patch.setattr(mailbox._Mailbox, "_plan_withdrawal", plan_withdrawal)
+
+
+def ignore_recalls(patch):
+    patch.setattr(wishes.Wish, "turn", lambda self, **_: setattr(self, "is_wanted", True))
 
 
 def forget_agreements(patch):
-    patch.setattr(DocumentSet, "is_given_back", lambda _, d: d.state == "recalled")
+    patch.setattr(DocumentSet, "is_given_back", lambda _, d, **__: d.state == "recalled")
 
 
 def never_release_updates(patch):
@@ -238,16 +212,16 @@ def forget_predecessors(patch):
 
 
 PLANTED = {
-    "arrival": (skip(planner._OfficePlan, "_deliver_again"), "revise, recall A, resend letter"),
+    "arrival": (skip(OfficePlan, "_start"), "revise, recall A, resend letter"),
     "right-office": (ignore_revocations, "merge A into C, revoke"),
-    "once": (skip(reconciliation, "_combine_copies"), "merge A into B"),
-    "order": (skip(planner._OfficePlan, "_sort_mailbox"), "revise urgently"),
-    "recall-stops": (ask_without_stopping, "recall A"),
+    "once": (skip(OfficePlan, "_combine"), "merge A into B"),
+    "order": (skip(OfficePlan, "sort_mailbox", []), "revise urgently"),
+    "recall-stops": (skip(OfficePlan, "_stop"), "recall A"),
     "recall-reaches": (forget_the_holders, "A takes, remove A"),
     "able-to-act": (forget_predecessors, "A takes, merge A into C, A registers"),
     "true-reception": (forget_agreements, "A takes, recall A, A agrees"),
     "true-answers": (record_16_as_15, "A takes, extend, A declines"),
-    "true-intent": (skip(changes, "record_decision"), "A takes, recall A"),
+    "true-intent": (ignore_recalls, "A takes, recall A"),
     "rest": (never_release_updates, "park, extend"),
 }
 
@@ -261,16 +235,18 @@ def test_each_invariant_fails_for_a_planted_fault(monkeypatch, invariant):
 
 
 def let_a_resubmission_cancel_a_removal(patch):
-    real = resubmission._reopen_deliveries
+    real = intent.Intent._end
+    patch.setattr(intent.Intent, "_end", lambda *given, **_: real(*given, is_removal=False))
 
-    def reopen(documents, resent, due, routes, now):
-        sent = documents.list_deliveries([resent.package])
-        removed = [d for d in sent if documents.get_address(d).removed_by]
-        for delivery in removed:
-            record_decision(documents, delivery, DecisionKind.ADD, resent.package, now)
-        return real(documents, resent, [*due, *removed], routes, now)
 
-    patch.setattr(resubmission, "_reopen_deliveries", reopen)
+def let_no_update_give_the_document_back(patch):
+    real = intent.Intent._give
+
+    def give(self, statement, index, code, standing):
+        if self.wishes[code].is_wanted is None or statement.kind != "update":
+            real(self, statement, index, code, standing)
+
+    patch.setattr(intent.Intent, "_give", give)
 
 
 def recall_only_the_namesake_update(patch):
@@ -289,7 +265,7 @@ def recall_only_the_namesake_update(patch):
     [
         (let_a_resubmission_cancel_a_removal, "all", 2, "remove A, resend letter"),
         (recall_only_the_namesake_update, "traffic", 2, "correct for A, cancel for A"),
-        (skip(changes, "add_withdrawn_addressees"), "traffic", 2, "take back A, correct for A"),
+        (let_no_update_give_the_document_back, "traffic", 2, "take back A, correct for A"),
     ],
 )
 def test_the_search_finds_a_wrong_reading_of_the_sender(monkeypatch, plant, name, depth, history):
@@ -301,7 +277,7 @@ def test_the_search_finds_a_wrong_reading_of_the_sender(monkeypatch, plant, name
 def test_a_random_history_is_printed_in_its_minimal_form(monkeypatch):
     words = ["chaos", "search", "--events", "traffic", "--depth", "10", "--seed", "0"]
     assert CliRunner().invoke(axis_command, [*words, "--count", "3"]).exit_code == 0
-    skip(changes, "add_withdrawn_addressees")(monkeypatch)
+    let_no_update_give_the_document_back(monkeypatch)
     result = CliRunner().invoke(axis_command, [*words, "--count", "20"])
     found = [json.loads(line)["history"] for line in result.stdout.splitlines()]
     assert result.exit_code == 1
@@ -389,6 +365,10 @@ def test_a_former_system_sees_only_what_it_has_fetched_until_the_scheduler_runs(
         "recall A, resend letter, redirect, resend recall A",
         "recall A, resend letter, rewrite, resend recall A",
         "extend, redirect, A takes, A returns",
+        "recall A, A fetches, resend letter, park",
+        "A fetches, recall A, new vendor, A takes, A agrees",
+        "correct for A, B takes, merge A into B, correct without date, revoke",
+        "redirect, C takes, A returns, replace, resend letter",
     ],
 )
 def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):

@@ -10,7 +10,7 @@ from statistics import median
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.states import DeliveryState
+from axis.delivery.transport.states import DeliveryState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.services.reports.statistics.counting import (
     HourlyAggregator,

@@ -12,7 +12,7 @@ import sqlalchemy as sa
 from click.testing import CliRunner
 
 from adapters.agent.spool import SpooledDelivery
-from axis.delivery.reach import CONNECTION_CHECK
+from axis.directory.reach import CONNECTION_CHECK
 from axis.services.systems.connection_checks import (
     check_all_connections,
     load_unanswered_checks,

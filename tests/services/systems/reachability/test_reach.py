@@ -15,7 +15,7 @@ from adapters.gateway.calls import SystemActivityRecorder
 from adapters.gateway.connection_checks import PendingConnectionChecks
 from adapters.gateway.installation import GatewayServices
 from adapters.tools.country import ConnectedSystem, populate_directory
-from axis.delivery.reach import LastSystemActivity, SystemReachability, compute_reachability
+from axis.directory.reach import LastSystemActivity, SystemReachability, compute_reachability
 from axis.services.systems.connection_checks import (
     MAX_CHECKS_PER_ROUND,
     check_all_connections,

@@ -1,0 +1,149 @@
+"""Describe the deliveries of a document as the attempts that the rules compare with the wishes."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator
+from datetime import datetime
+from typing import Final
+from uuid import UUID
+
+from axis.delivery.model.status_rules import (
+    REFUSED_STATUS,
+    ChangeKind,
+    ChangeOutcome,
+    may_have_document,
+)
+from axis.delivery.model.values import Delivery
+from axis.delivery.planning.history import DocumentRows, has_left_with_document
+from axis.delivery.rules.mailbox import WAITING_FATES, Attempt, Fate
+from axis.delivery.transport.causes import (
+    LINK_CAUSES,
+    SUPERSEDED_CAUSE,
+    UNKNOWN_RECEPTION_CAUSE,
+    VXP_LINK_DOOR,
+)
+from axis.delivery.transport.states import ABANDONED_STATES, UNDELIVERED_STATES, DeliveryState
+
+_FATES: Final = {
+    **dict.fromkeys((DeliveryState.ROUTED, DeliveryState.OFFERED), Fate.QUEUED),
+    **dict.fromkeys((DeliveryState.HELD, DeliveryState.PARKED), Fate.STALLED),
+    **dict.fromkeys((DeliveryState.FETCHED, DeliveryState.CONFIRMED), Fate.RECEIVED),
+    **dict.fromkeys((DeliveryState.REFUSED, DeliveryState.EXPIRED), Fate.FAILED),
+    DeliveryState.UNDELIVERABLE: Fate.CANCELLED,
+    DeliveryState.REDIRECTED: Fate.REDIRECTED,
+    DeliveryState.RECALLED: Fate.STOPPED,
+}
+_STOPPED_FATES: Final = frozenset({Fate.STOPPED, Fate.SUPERSEDED})
+
+
+class AttemptReader:
+    """Reads the attempts of one document."""
+
+    def __init__(self, rows: DocumentRows) -> None:
+        self._rows, self._documents = rows, rows.documents
+        self._directory = rows.documents.get_directory()
+        times = (statement.recorded_at for statement in rows.document.statements)
+        self._decided_at = max(times, default=None)
+
+    def list_attempts(self, codes: Collection[str]) -> list[Attempt]:
+        """Return the current and the former attempts for some addresses."""
+        served: dict[UUID, set[str]] = defaultdict(set)
+        for code in codes:
+            for delivery in self._rows.list_deliveries(code):
+                served[self._documents.get_carrier(delivery).id].add(code)
+        current = [
+            self._describe(self._documents.get_delivery(k), own) for k, own in served.items()
+        ]
+        return [*current, *(attempt for code in codes for attempt in self._list_former(code))]
+
+    def _describe(self, delivery: Delivery, codes: Collection[str]) -> Attempt:
+        documents, fate = self._documents, _FATES[delivery.state]
+        if fate is Fate.CANCELLED and delivery.held_reason == SUPERSEDED_CAUSE:
+            fate = Fate.SUPERSEDED
+        is_fetched = delivery.fetched_at is not None
+        may_be_held = fate not in {Fate.STOPPED, Fate.REDIRECTED} and may_have_document(
+            delivery.state, delivery.status_code, fetched=is_fetched, cause=delivery.held_reason
+        )
+        package = documents.packages[delivery.package_id]
+        has_text = self._rows.is_paper(package.id) and documents.has_content(package)
+        is_returned = documents.is_returned(delivery)
+        if delivery.status_code == REFUSED_STATUS or (
+            is_returned and has_text and fate is Fate.RECEIVED
+        ):
+            fate = Fate.FAILED
+        elif fate not in {*WAITING_FATES, *_STOPPED_FATES} and documents.is_given_back(delivery):
+            fate = Fate.GIVEN_BACK
+        elif fate is Fate.QUEUED and documents.will_be_quarantined(delivery):
+            fate = Fate.STALLED
+        return Attempt(
+            delivery_id=delivery.id,
+            item=self._rows.intent.get_item(delivery.package_id),
+            has_text=has_text,
+            codes=codes,
+            office_id=delivery.office_id,
+            system_id=delivery.system_id,
+            fate=fate,
+            entered_at=delivery.routed_at,
+            fetched_at=delivery.fetched_at,
+            may_be_held=(may_be_held or self.is_in_doubt(delivery)) and not is_returned,
+            is_returned=is_returned,
+            is_replaced=any(
+                (request.kind, request.outcome) == (ChangeKind.REPLACE, ChangeOutcome.AGREED)
+                for request in documents.list_requests_about(delivery)
+            ),
+            is_retried=delivery.id in documents.retried,
+            is_final=fate in _STOPPED_FATES and self._was_stopped_elsewhere(delivery),
+            # The national axis gives a package to every office that it names.
+            is_firm=package.id in documents.shared_changes
+            or package.door == VXP_LINK_DOOR
+            or delivery.held_reason in LINK_CAUSES,
+        )
+
+    def _was_stopped_elsewhere(self, delivery: Delivery) -> bool:
+        """Return whether a peer has stopped a delivery, or the plan of a replaced document."""
+        if self._directory.is_peer(delivery.system_id):
+            return delivery.routed_at >= (self._decided_at or delivery.routed_at)
+        return has_left_with_document(self._documents, delivery)
+
+    def is_in_doubt(self, delivery: Delivery) -> bool:
+        """Return whether a delivery shows no fetch, but a restore may have lost one."""
+        documents = self._documents
+        if delivery.held_reason == UNKNOWN_RECEPTION_CAUSE:
+            return True
+        if not documents.may_have_lost_fetch(delivery.package_id) or documents.has_fetched(
+            delivery
+        ):
+            return False
+        outcomes = {request.outcome for request in documents.list_current_withdrawals(delivery)}
+        is_unsettled = delivery.state in ABANDONED_STATES and ChangeOutcome.MOOT not in outcomes
+        return not delivery.status_code and (is_unsettled or delivery.state in UNDELIVERED_STATES)
+
+    def _list_former(self, code: str) -> Iterator[Attempt]:
+        documents = self._documents
+        for own in self._rows.list_deliveries(code):
+            for office_id, at in documents.former_fetches.get(own.id, {}).items():
+                if self._still_counts(own, office_id, at):
+                    yield Attempt(
+                        delivery_id=documents.get_carrier(own).id,
+                        item=self._rows.intent.get_item(own.package_id),
+                        has_text=documents.has_content(documents.packages[own.package_id]),
+                        codes=(code,),
+                        office_id=office_id,
+                        system_id=None,
+                        fate=Fate.RECEIVED,
+                        entered_at=at,
+                        fetched_at=at,
+                        may_be_held=True,
+                        is_former=True,
+                    )
+
+    def _still_counts(self, own: Delivery, office_id: str, at: datetime) -> bool:
+        """Return whether an office has neither given back nor returned a copy from that time."""
+        documents = self._documents
+        carrier = documents.get_carrier(own)
+        return not (
+            (carrier.office_id == office_id and carrier.status_code == REFUSED_STATUS)
+            or documents.is_returned(carrier, since=at)
+            or documents.is_given_back(carrier, since=at)
+        )

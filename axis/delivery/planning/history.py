@@ -1,0 +1,187 @@
+"""Give the rules a document's statements and papers, and say which wishes each address serves."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from functools import cached_property
+from uuid import UUID
+
+from msgspec import structs
+
+from axis.delivery.model.document import Document, get_due_date, is_recall
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.statements import Statement, StatementKind
+from axis.delivery.model.values import Delivery, Package
+from axis.delivery.planning.conversion import list_missing_statements
+from axis.delivery.rules.intent import Intent
+from axis.delivery.rules.mailbox import Share
+from axis.delivery.rules.wishes import Paper, Wish
+from axis.delivery.transport.causes import SUPERSEDED_CAUSE
+from axis.delivery.transport.states import DeliveryState
+from axis.envelope.values import BusinessType
+
+
+def read_intent(documents: DocumentSet, document: Document) -> Intent:
+    """Return what the sender wants, as far as the set has the document's addresses."""
+    key = document.statements, len(document.package_ids), len(documents.quarantined)
+    known = documents.intents.get(document.id)
+    if known is None or known[0][0] is not key[0] or known[0][1:] != key[1:]:
+        statements = [*document.statements, *list_missing_statements(documents, document)]
+        known = documents.intents[document.id] = key, build_intent(documents, document, statements)
+    return known[1]
+
+
+def build_intent(
+    documents: DocumentSet, document: Document, statements: Sequence[Statement]
+) -> Intent:
+    """Return the result of some statements about a document."""
+    changing = {s.package_id for s in statements if s.adds or s.takes}
+    papers, indexes, places = list[Paper](), dict[UUID, int](), dict[bytes, int]()
+    deleted = documents.purged - documents.resubmitted
+    for package in documents.list_packages(document):
+        if is_recall(package):
+            continue
+        index = indexes[package.id] = places.setdefault(package.digest, len(papers))
+        if index < len(papers):
+            is_deleted = papers[index].is_deleted and package.id in deleted
+            papers[index] = papers[index]._replace(is_deleted=is_deleted)
+            continue
+        paper = Paper(
+            has_text=documents.has_content(package),
+            due_on=get_due_date(package),
+            changes_recipients=package.id in changing,
+            is_quarantined=package.id in documents.quarantined,
+            is_deleted=package.id in deleted,
+        )
+        papers.append(paper)
+    known = [
+        _complete(documents, document, statement)
+        for statement in statements
+        if statement.package_id in documents.packages
+        and statement.recalled_update in {None, *indexes}
+    ]
+    if documents.is_partial and sum(statement.depends_on_others for statement in known) < 2:
+        codes = frozenset(d.address for d in documents.list_deliveries(documents.packages.values()))
+        known = [_narrow(statement, codes.union(document.index_addresses())) for statement in known]
+    return Intent(papers, indexes, known)
+
+
+def _complete(documents: DocumentSet, document: Document, statement: Statement) -> Statement:
+    """Add to a replacement the offices that get it because they have the replaced document."""
+    if statement.kind is not StatementKind.REPLACE or statement.package_id != document.id:
+        return statement
+    sent = documents.list_deliveries([documents.packages[statement.package_id]])
+    holders = {
+        d.address for d in sent if not (d.redirect_of or has_left_with_document(documents, d))
+    }
+    for other in document.statements:
+        holders -= other.adds
+    return statement if statement.number else structs.replace(statement, to=statement.to | holders)
+
+
+def has_left_with_document(documents: DocumentSet, delivery: Delivery) -> bool:
+    """Return whether a replacement was stopped only because the document that it followed was."""
+    is_replacement = documents.packages[delivery.package_id].business_type == BusinessType.REPLACE
+    is_stopped = delivery.state is DeliveryState.RECALLED
+    return is_replacement and is_stopped and not documents.list_requests_about(delivery)
+
+
+def _narrow(statement: Statement, codes: frozenset[str]) -> Statement:
+    """Omit the addresses that were not loaded, so that a circular costs no more than a letter."""
+    named = codes.union(statement.stands_for.get(code, code) for code in codes)
+    return structs.replace(statement, to=statement.to & named, takes=statement.takes & named)
+
+
+class DocumentRows:
+    """A document's deliveries by address, with the wishes that each address serves."""
+
+    def __init__(self, documents: DocumentSet, document: Document) -> None:
+        self.documents, self.document = documents, document
+        self.intent = read_intent(documents, document)
+        keys = (*document.package_ids, *document.change_ids)
+        keys += tuple(statement.package_id for statement in document.statements)
+        keys += tuple(r.package_id for key in keys for r in documents.list_requests_for(key))
+        related = {key: documents.packages[key] for key in keys if key in documents.packages}
+        papers = (p for p in documents.list_packages(document) if p.id in self.intent.indexes)
+        self.papers: list[Package] = list(papers)
+        #: the papers in order, and then the changes that are not papers
+        self.packages = [*self.papers, *(p for p in related.values() if not self.is_paper(p.id))]
+        self._ids: dict[str, list[UUID]] = defaultdict(list)
+        for delivery in documents.list_deliveries(self.packages):
+            self.add(delivery)
+
+    def add(self, delivery: Delivery) -> None:
+        """Note a further delivery."""
+        self._ids[delivery.address].append(delivery.id)
+
+    def is_paper(self, package_id: UUID) -> bool:
+        """Return whether a package is a file or an update of the document."""
+        return package_id in self.intent.indexes
+
+    def list_codes(self) -> Collection[str]:
+        """Return the addresses that have deliveries."""
+        return [code for code, ids in self._ids.items() if ids]
+
+    def list_deliveries(self, code: str) -> list[Delivery]:
+        """Return the deliveries to an address, in the order of their packages."""
+        return [self.documents.get_delivery(key) for key in self._ids[code]]
+
+    def list_papers(self, code: str) -> list[Delivery]:
+        """Return an address's deliveries of files and updates."""
+        return [d for d in self.list_deliveries(code) if self.is_paper(d.package_id)]
+
+    def list_shares(self, code: str) -> list[Share]:
+        """Return the wishes that an address serves: its own, and those redirected to it."""
+        own = self.list_papers(code)
+        is_redirected = any(
+            self._is_redirected(d) and d.id not in self.documents.retried for d in own[:1]
+        )
+        shares = [Share(code, code, self.intent.wishes[code], is_redirected=is_redirected)]
+        for source in sorted(self._list_sources(code, {code})):
+            moved = (self.intent.indexes[d.package_id] for d in own if d.redirect_of)
+            first = min(moved, default=len(self.intent.papers))
+            stayed = (d for d in self.list_papers(source) if not self._is_redirected(d))
+            skipped = {i for d in stayed if (i := self.intent.indexes[d.package_id]) < first}
+            shares.append(Share(code, source, self.intent.wishes[source], skipped, is_redirected))
+        return shares
+
+    def find_wish(self, code: str) -> Wish:
+        """Return the wish that decides whether an address is a recipient."""
+        if code not in self._sources:
+            return self.intent.wishes[code]
+        wishes = [share.wish for share in self.list_shares(code)]
+        return max(wishes, key=lambda wish: (bool(wish.is_wanted), wish.is_wanted is not None))
+
+    def _is_redirected(self, delivery: Delivery) -> bool:
+        return self.documents.get_carrier(delivery).state is DeliveryState.REDIRECTED
+
+    def _list_sources(self, code: str, seen: set[str]) -> set[str]:
+        sources = self._sources.get(code, set()) - seen
+        return sources.union(*(self._list_sources(other, seen | sources) for other in sources))
+
+    @cached_property
+    def _sources(self) -> dict[str, set[str]]:
+        """By address, the addresses whose deliveries an operator has redirected to it."""
+        deliveries = self.documents.list_deliveries(self.packages)
+        targets = {d.redirect_of: d.address for d in deliveries if d.redirect_of}
+        sources: dict[str, set[str]] = defaultdict(set)
+        for delivery in deliveries if targets else ():
+            if target := targets.get(delivery.carried_by or delivery.id):
+                sources[target].add(delivery.address)
+        return sources
+
+
+def list_cancelled(documents: DocumentSet, document: Document) -> frozenset[UUID]:
+    """Return the packages after the first that an operator has cancelled for all their offices."""
+    cancelled = set()
+    for package in documents.list_packages(document)[1:]:
+        sent = map(documents.get_carrier, documents.list_deliveries([package]))
+        ends = {
+            d.state is DeliveryState.UNDELIVERABLE and d.held_reason != SUPERSEDED_CAUSE
+            for d in sent
+            if not documents.is_withdrawn(d) and d.state is not DeliveryState.REDIRECTED
+        }
+        if ends == {True}:
+            cancelled.add(package.id)
+    return frozenset(cancelled)

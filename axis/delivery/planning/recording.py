@@ -1,0 +1,117 @@
+"""Add statements to documents. Nothing here changes a delivery."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from datetime import datetime
+
+from msgspec import structs
+
+from axis.delivery.model.document import (
+    Document,
+    RecipientAddress,
+    is_real_document_number,
+    is_update,
+)
+from axis.delivery.model.document_set import DocumentSet
+from axis.delivery.model.statements import Statement, StatementKind
+from axis.delivery.planning.conversion import list_missing_statements
+from axis.delivery.planning.history import DocumentRows
+from axis.delivery.planning.routes import DocumentRouter
+from axis.directory.inheritance import find_written_office
+
+
+def prepare_document(documents: DocumentSet, document: Document) -> None:
+    """Store the statement of a document's only package, before a second one joins it."""
+    if not documents.is_partial and not any(s.key == (document.id, 0) for s in document.statements):
+        for statement in list_missing_statements(documents, document):
+            documents.put_statement(document, statement)
+
+
+def record_statement(
+    documents: DocumentSet,
+    document: Document,
+    statement: Statement,
+    new_codes: Collection[str] = (),
+) -> None:
+    """Add a statement. Later ones may stand for the addresses that it is the first to name."""
+    now = statement.recorded_at
+    later = [other for other in document.statements if other.place > statement.place and new_codes]
+    documents.put_statement(document, statement)
+    router = DocumentRouter(DocumentRows(documents, document), now)
+    addresses = document.index_addresses()
+    for other in (statement, *later):
+        codes = addresses.keys() if other is statement else addresses.keys() & new_codes
+        if found := _find_meant_addresses(
+            documents, other, router, map(addresses.__getitem__, codes)
+        ):
+            amended = structs.replace(other, stands_for=other.stands_for | found, recorded_at=now)
+            documents.put_statement(document, amended)
+
+
+def _find_meant_addresses(
+    documents: DocumentSet,
+    statement: Statement,
+    router: DocumentRouter,
+    addresses: Iterable[RecipientAddress],
+) -> dict[str, str]:
+    """Return the addresses that a change names by their group, another code or their successor."""
+    named = statement.takes | statement.lists
+    if statement.kind is StatementKind.UPDATE and not statement.is_repeated:
+        named |= statement.to | statement.adds
+    others = [address for address in addresses if address.code not in named]
+    if not (named and others):
+        return {}
+    # A removal outweighs the rest, so it comes last.
+    ordered = sorted(named, key=lambda code: (code in statement.takes, code))
+    at = statement.recorded_at
+    by_office = {find_written_office(documents.get_directory(), code, at): code for code in ordered}
+    found = {}
+    for address in others:
+        codes = (by_office.get(office_id) for office_id in router.list_offices(address.code))
+        if code := address.group if address.group in named else next(filter(None, codes), None):
+            found[address.code] = code
+    return found
+
+
+def list_early_changes(documents: DocumentSet, document: Document) -> list[Statement]:
+    """Return the recalls and replacements of the stubs that have the name of a document or update.
+
+    They named it before it reached the axis, or before it was validated.
+    """
+    found = []
+    updates = [
+        p for key in document.package_ids if (p := documents.packages.get(key)) and is_update(p)
+    ]
+    first = documents.packages.get(document.id)
+    for stub in documents.documents.values():
+        if not stub.is_stub or stub is document or stub.sender_office != document.sender_office:
+            continue
+        for statement in stub.statements:
+            if statement.kind in {StatementKind.UPDATE, StatementKind.SETTLEMENT}:
+                continue
+            named = (p for p in updates if p.document_id == stub.name != document.name)
+            # A placeholder such as N/A is also the name of the sender's next document.
+            is_own = is_real_document_number(document.sign) or (
+                first is not None and first.received_at <= statement.at
+            )
+            if is_own and stub.is_stub_of(document) and not statement.recalled_update:
+                found.append(statement)
+            elif update := next((p for p in named if p.received_at <= statement.at), None):
+                found += [structs.replace(statement, recalled_update=update.id)][
+                    : statement.is_recall
+                ]
+    return found
+
+
+def adopt_early_changes(documents: DocumentSet, now: datetime) -> None:
+    """Give each document the statements that named it too early."""
+    if not any(document.is_stub for document in documents.documents.values()):
+        return
+    for document in documents.documents.values():
+        for statement in list_early_changes(documents, document) if document.package_ids else ():
+            if all(other.key != statement.key for other in document.statements):
+                prepare_document(documents, document)
+                documents.link(document, statement.package_id, is_part=False)
+                adopted = structs.replace(statement, recorded_at=now, stands_for={})
+                record_statement(documents, document, adopted)

@@ -1,0 +1,54 @@
+"""Forget what rested on a merger or division that has since been revoked."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+
+from msgspec import structs
+
+from axis.delivery.model.status_rules import ChangeOutcome
+from axis.delivery.planning.history import DocumentRows
+from axis.delivery.planning.routes import DocumentRouter
+from axis.delivery.transport.states import DeliveryState
+from axis.directory.inheritance import find_written_office
+
+
+def void_revoked_facts(rows: DocumentRows, now: datetime) -> None:
+    """Void what an office has got, answered or been named for, unless the address leads to it."""
+    documents, document = rows.documents, rows.document
+    router, addresses = DocumentRouter(rows, now), document.index_addresses()
+    directory = documents.get_directory()
+    for statement in document.statements:
+        kept = {
+            code: named
+            for code, named in statement.stands_for.items()
+            if code not in addresses
+            or addresses[code].group == named
+            or find_written_office(directory, named, statement.at) in router.list_offices(code)
+        }
+        if kept != statement.stands_for:
+            amended = structs.replace(statement, stands_for=kept, recorded_at=now)
+            documents.put_statement(document, amended)
+    for delivery in documents.list_deliveries(rows.packages):
+        for office_id in documents.former_fetches[delivery.id].keys() - router.list_offices(
+            delivery.address
+        ):
+            documents.put_former_fetch(replace(delivery, office_id=office_id), None)
+        is_stopped = delivery.state in {DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE}
+        if is_stopped and delivery.office_id not in router.list_offices(delivery.address):
+            route = router.find_route(delivery.address)
+            moved = replace(delivery, office_id=route.office_id, system_id=route.system_id)
+            documents.changes.update(replace(moved, fetched_at=None, status_code=None))
+    substitutes = {d.office_id for d in documents.list_deliveries(rows.packages) if d.redirect_of}
+    for delivery in documents.list_deliveries(rows.packages):
+        for request in documents.list_requests_about(delivery):
+            answer = documents.packages.get(request.answer_package_id or delivery.id)
+            if answer is None or directory.is_peer(answer.system_id):
+                continue
+            if answer.sender_office not in {*router.list_offices(delivery.address), *substitutes}:
+                is_implied = request.package_id == request.target_package_id
+                outcome = ChangeOutcome.MOOT if is_implied else ChangeOutcome.PENDING
+                void = replace(request, outcome=outcome, answered_at=None, answer_package_id=None)
+                documents.answers.append(void)
+                documents.reviewed.add(delivery.id)

@@ -1,0 +1,6 @@
+"""The delivery rules, as pure functions of what was said and fetched.
+
+The delivery reference states the eight rules. Read :mod:`.intent` for rules 1 to 5,
+:mod:`.mailbox` for rule 6, and :mod:`.outcomes` for rule 7. Rule 8 needs no code of its own.
+Nothing here knows a table, the directory, the ledger or the time of a validation.
+"""

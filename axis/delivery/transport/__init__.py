@@ -1,0 +1,1 @@
+"""The states of a single delivery, and the routes, deadlines and actions that change them."""
