@@ -128,7 +128,11 @@ def find_certified_key(session: Any, certificate: Certificate, label: str = "") 
     from pkcs11 import Attribute, ObjectClass
     from pkcs11.exceptions import PKCS11Error
 
-    wanted: dict[Any, Any] = {Attribute.CLASS: ObjectClass.PRIVATE_KEY}
+    wanted: dict[Any, Any] = {
+        Attribute.CLASS: ObjectClass.PRIVATE_KEY,
+        # A library can crash if it is asked for an RSA signature with a key of another type.
+        Attribute.KEY_TYPE: _get_key_type(certificate.key),
+    }
     failure = None
     for private in list(session.get_objects(wanted | ({Attribute.LABEL: label} if label else {}))):
         key = _build_token_key(private, certificate.key)
@@ -148,16 +152,22 @@ def find_certified_key(session: Any, certificate: Certificate, label: str = "") 
     )
 
 
+def _get_key_type(public: algorithms.PublicKey) -> Any:
+    from pkcs11 import KeyType
+
+    if isinstance(public, rsa.RSAPublicKey):
+        return KeyType.RSA
+    return KeyType.EC if isinstance(public, ec.EllipticCurvePublicKey) else KeyType.EC_EDWARDS
+
+
 def _may_belong_to(private: Any, public: algorithms.PublicKey) -> bool:
-    from pkcs11 import Attribute, KeyType
+    from pkcs11 import Attribute
     from pkcs11.exceptions import PKCS11Error
 
-    if not isinstance(public, rsa.RSAPublicKey):
-        is_ec = isinstance(public, ec.EllipticCurvePublicKey)
-        return bool(private.key_type == (KeyType.EC if is_ec else KeyType.EC_EDWARDS))
-    with suppress(PKCS11Error):  # some tokens do not reveal it
-        return int.from_bytes(private[Attribute.MODULUS], "big") == public.public_numbers().n
-    return bool(private.key_type == KeyType.RSA)
+    if isinstance(public, rsa.RSAPublicKey):
+        with suppress(PKCS11Error):  # some tokens do not reveal it
+            return int.from_bytes(private[Attribute.MODULUS], "big") == public.public_numbers().n
+    return True
 
 
 def explain_failure(error: RuntimeError) -> TokenUnavailableError:

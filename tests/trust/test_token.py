@@ -122,6 +122,7 @@ def test_a_card_that_cannot_hash_signs_too(token: Token, monkeypatch: pytest.Mon
     find_slot(token)
 
 
+@pytest.mark.usefixtures("certificates")  # keys of other types, which must not be tried
 def test_the_tokens_own_error_is_named(token: Token) -> None:
     from pkcs11 import Attribute
 
