@@ -188,7 +188,8 @@ def _describe_error(error: BaseException) -> str:
         return "RabbitMQ has closed the channel"
     if isinstance(error, exceptions.ProbableAuthenticationError):
         return "the user name or password was refused"
-    cause = error.__cause__ or error
+    # Since Python 3.11.3, the cause of a timeout is the cancellation, which explains nothing.
+    cause = error if isinstance(error, TimeoutError) else error.__cause__ or error
     if isinstance(cause, EOFError | StopAsyncIteration):
         cause = ConnectionError()
     if isinstance(cause, OSError) and not isinstance(cause, exceptions.AMQPError):
