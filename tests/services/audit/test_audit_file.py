@@ -1,6 +1,7 @@
 """An audit file has exactly the selected rows, across years, gaps and key changes."""
 
 import hashlib
+import io
 import json
 import random
 import shutil
@@ -204,7 +205,7 @@ def test_totals_and_delays_agree_with_the_report_and_the_deliveries(history):
 def test_the_workbook_shows_the_rows_with_texts_as_text(history, monkeypatch):
     archive = history.export("a.zip", *PERIOD)
     with zipfile.ZipFile(archive) as files:
-        book = openpyxl.load_workbook(files.open("audit.xlsx"))
+        book = openpyxl.load_workbook(io.BytesIO(files.read("audit.xlsx")))
     cells = [cell for sheet in book for row in sheet.iter_rows() for cell in row]
     assert {cell.data_type for cell in cells} <= {"s", "n", "d"}
     for sheet, table in zip(
@@ -222,7 +223,8 @@ def test_the_workbook_shows_the_rows_with_texts_as_text(history, monkeypatch):
     assert workbook.MAX_SHEET_ROWS + 4 == 2**20
     monkeypatch.setattr(workbook, "MAX_SHEET_ROWS", len(read_table(archive, "steps")) - 1)
     with zipfile.ZipFile(history.export("b.zip", *PERIOD)) as files:
-        assert len(openpyxl.load_workbook(files.open("audit.xlsx")).worksheets) == 4
+        book = openpyxl.load_workbook(io.BytesIO(files.read("audit.xlsx")))
+        assert len(book.worksheets) == 4
         assert json.loads(files.read("manifest.json"))["omitted_sheets"] == ["steps"]
     assert verify(history, history.folder / "b.zip").exit_code == 0
 
