@@ -23,7 +23,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.14"]
+        python: ["3.11", "3.15"]
         shard: [1, 2, 3]
         # The slow tests run at night, and on request.
         suite: ${{ fromJSON(contains(fromJSON('["push", "pull_request"]'), github.event_name) && '["regular"]' || '["regular", "slow"]') }}
@@ -40,6 +40,10 @@ jobs:
         with:
           go-version-file: examples/verifiers/go/go.mod
           cache: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+          package-manager-cache: false
       - name: Run the tests
         env:
           PYTHON: ${{ steps.python.outputs.python-path }}

@@ -37,7 +37,7 @@ need_server() {
         "  Fedora:          sudo dnf install $5" \
         "  macOS:           brew install $6" \
         "  without root:    put micromamba, mamba or conda on the PATH" \
-        "  container:       docker run --rm -it -v \"$here\":/axis -w /axis python:3.12 ./run $word"
+        "  container:       docker run --rm -it -v \"$here\":/axis -w /axis python:3.15 ./run $word"
 }
 
 # The axis finds a server's programs beside its Python. The marker file holds the server's own path,
