@@ -306,7 +306,7 @@ def _sign_with_signxml(
 ) -> etree._Element | None:
     """Return a signed copy of the tree, or None if signxml cannot process it."""
     # A process that only handles signers does not load signxml.
-    from axis.trust.signxml_signer import ExternalKey, sign_tree
+    from axis.trust.signxml_signer import create_external_key, sign_tree
 
     def complete_references(signature: etree._Element, **_settings: object) -> None:
         # signxml prefers the root's Id to the empty URI, and cannot refer to attachments.
@@ -317,7 +317,7 @@ def _sign_with_signxml(
     try:
         # This refuses an element that verifiers could mistake for the signature.
         require_unique_name(root, placeholder)
-        key = ExternalKey(signer.certificate.key, signer.sign_bytes)
+        key = create_external_key(signer.certificate.key, signer.sign_bytes)
         return sign_tree(
             root, key, signer.algorithm, signer.certificate.der, uri, complete_references
         )
@@ -332,10 +332,10 @@ def _sign_without_signxml(
     uri: str,
     digests: Mapping[str, bytes],
 ) -> None:
-    """Add the signature that signxml would make, in the cases where it cannot.
+    """Add the signature that signxml would make, for Ed25519 and in the cases where it cannot.
 
-    signxml lacks Ed25519, needs too much memory above :data:`MAX_SIGNXML_BYTES`, and cannot copy an
-    envelope that is followed by an escaped carriage return.
+    signxml needs too much memory above :data:`MAX_SIGNXML_BYTES`, and cannot copy an envelope that
+    is followed by an escaped carriage return.
     """
     signature = _add_signature(header)
     info = _add_child(signature, "SignedInfo")

@@ -4,32 +4,31 @@ from __future__ import annotations
 
 from base64 import b64encode
 from collections.abc import Callable
-from typing import cast
 
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.utils import encode_dss_signature
 from lxml import etree
-from signxml.exceptions import InvalidInput
+from signxml.exceptions import InvalidInput, InvalidSignature
+from signxml.external import ExternalSigningKey, SigningRequest
 from signxml.signer import XMLSigner
 
 from axis.trust.algorithms import EXCLUSIVE_C14N, SHA256, PublicKey
 from axis.trust.signxml_check import create_signxml_parser
 
 
-class ExternalKey:
-    """The key object that signxml expects, for a function that signs with a fixed algorithm."""
+def create_external_key(
+    public: PublicKey, sign_bytes: Callable[[bytes], bytes]
+) -> ExternalSigningKey:
+    """Return signxml's key object for a function that signs with a fixed algorithm."""
 
-    def __init__(self, public: PublicKey, sign_bytes: Callable[[bytes], bytes]) -> None:
-        self.key_size = public.key_size if isinstance(public, ec.EllipticCurvePublicKey) else None
-        self._sign_bytes = sign_bytes
-
-    def sign(self, data: bytes, **_scheme: object) -> bytes:
-        """Return the signature as ``cryptography`` does, which is in DER for ECDSA."""
-        value = self._sign_bytes(data)
-        if self.key_size is None:
+    def sign(request: SigningRequest) -> bytes:
+        value = sign_bytes(request.data)
+        if not isinstance(public, ec.EllipticCurvePublicKey):
             return value
-        half = len(value) // 2
+        half = len(value) // 2  # signxml expects r and s in DER
         return encode_dss_signature(int.from_bytes(value[:half]), int.from_bytes(value[half:]))
+
+    return ExternalSigningKey(public_key=public, signer=sign)
 
 
 class _LargeTextSigner(XMLSigner):
@@ -40,7 +39,7 @@ class _LargeTextSigner(XMLSigner):
 
 def sign_tree(
     root: etree._Element,
-    key: ExternalKey,
+    key: ExternalSigningKey,
     algorithm: str,
     certificate_der: bytes,
     uri: str,
@@ -57,10 +56,10 @@ def sign_tree(
         signer.signature_annotators.append(annotate)
         return signer.sign(
             root,
-            key=cast("rsa.RSAPrivateKey", key),
+            key=key,
             cert=[b64encode(certificate_der).decode()],
             reference_uri=uri or None,
             id_attribute="Id",
         )
-    except (InvalidInput, etree.LxmlError):
+    except (InvalidInput, InvalidSignature, etree.LxmlError):
         return None
