@@ -86,7 +86,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
         self.app = self.config.loaded_app  # our wrapper holds a reference to this connection
         super().connection_lost(exc)
 
-    def data_received(self, data: bytes) -> None:
+    def data_received(self, data: bytes | memoryview) -> None:
         """Parse received bytes, and refuse input that exceeds a limit."""
         if self._refused or self.transport.is_closing():
             return
@@ -112,7 +112,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
                 ),
             )
 
-    def _feed(self, data: bytes) -> None:
+    def _feed(self, data: bytes | memoryview) -> None:
         self._unset_keepalive_if_required()
         try:
             self.parser.feed_data(data)
@@ -121,7 +121,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
         except httptools.HttpParserError:
             self.send_400_response("")
 
-    def _ignore_upgrade(self, rest: bytes) -> None:
+    def _ignore_upgrade(self, rest: bytes | memoryview) -> None:
         """Ignore a request's protocol upgrade offer and continue parsing it as HTTP/1.1."""
         framing = (b"content-length", b"transfer-encoding")
         head = [
@@ -171,6 +171,9 @@ class GuardedHttpProtocol(HttpToolsProtocol):
         self._stop_head_timer()
         self.scope["state"]["head_size"] = self._head_size
         super().on_headers_complete()
+        if self._upgrade_offered and self.scope["http_version"] == "1.1":
+            # uvicorn would close the connection, because its own parser skips such a body.
+            self.cycle.keep_alive = self.parser.should_keep_alive()
 
     def on_body(self, body: bytes) -> None:
         """Handle a chunk of the request body and count its size."""

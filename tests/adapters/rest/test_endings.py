@@ -88,7 +88,8 @@ async def test_who_sends_all_before_reading_gets_the_refusal(
     reader, writer = await connect(url)
     try:
         length = pieces * len(PIECE)
-        writer.write(f"POST /x/refused {line}\r\ncontent-length: {length}\r\n\r\n".encode())
+        head = f"POST /x/refused {line}\r\nhost: axis\r\ncontent-length: {length}\r\n\r\n"
+        writer.write(head.encode())
         for _ in range(pieces):
             writer.write(PIECE)
             await writer.drain()
@@ -97,7 +98,7 @@ async def test_who_sends_all_before_reading_gets_the_refusal(
             assert b" 413 " in await reader.readline()
             if line == "HTTP/1.1":  # the connection goes on with the next request
                 await reader.readuntil(b"\r\n\r\n")
-                writer.write(b"GET /x/whole HTTP/1.1\r\nconnection: close\r\n\r\n")
+                writer.write(b"GET /x/whole HTTP/1.1\r\nhost: axis\r\nconnection: close\r\n\r\n")
                 assert (await reader.read()).endswith(b"whole")
             else:
                 assert (await reader.read()).endswith(b"}")
@@ -113,7 +114,7 @@ async def test_what_comes_after_a_refusal_is_read_within_bounds(
 ) -> None:
     monkeypatch.setattr(protocol, bound, value)
     _, writer = await connect(url)
-    writer.write(b"POST /x/refused HTTP/1.1\r\ncontent-length: 999999999999\r\n\r\n")
+    writer.write(b"POST /x/refused HTTP/1.1\r\nhost: axis\r\ncontent-length: 999999999999\r\n\r\n")
 
     async def send_on() -> None:
         async with asyncio.timeout(60):
