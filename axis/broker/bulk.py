@@ -70,7 +70,8 @@ async def _write(
     channel.message_id_delivery_tag.update(zip(ids, tags, strict=True))
     channel.delivery_tag += len(ids)
     try:
-        await channel.write_queue.put(ChannelFrame(payload, should_close=False))
+        # If RabbitMQ closes the channel meanwhile, aiormq replies only after this write.
+        await channel._write(ChannelFrame(payload, should_close=False))  # noqa: SLF001
     except BaseException:
         # Nothing was written, so RabbitMQ's delivery tag did not advance. Roll ours back.
         channel.delivery_tag -= len(ids)
