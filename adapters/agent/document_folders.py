@@ -92,7 +92,7 @@ def read_folder_id(folder: Path) -> str | None:
         if (folder / name).is_file():
             with suppress(FileNotFoundError), open_regular_file(folder / name) as file:
                 if name in AGENT_PACKAGE_NAMES:
-                    return hashlib.file_digest(file, "sha256").hexdigest()  # type: ignore[arg-type]
+                    return hashlib.file_digest(file, "sha256").hexdigest()  # type: ignore[call-overload,no-any-return]
                 text = file.read(_MAX_NOTE_BYTES).decode(errors="replace")
                 if found := re.search(rf"(?m)^(?:{labels[name]}): ([0-9a-f-]+)\s*$", text):
                     return found[1]

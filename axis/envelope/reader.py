@@ -339,7 +339,7 @@ def _read_trace_headers(header: etree._Element) -> tuple[tuple[TraceHeader, ...]
 def _read_business(element: etree._Element) -> BusinessInfo:
     """Read a Bussiness element, in which the Java SDK may repeat the lists and StaffInfo."""
     cardinality.check_cardinality(element)
-    changes: dict[str, bool] = {}
+    changes: dict[str, Any] = {}
     receivers: list[ReceiverChange] = []
     for info in find_children(element, EDXML_PREFIX + "BussinessDocumentInfo"):
         cardinality.check_cardinality(info)

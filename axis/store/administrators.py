@@ -170,7 +170,7 @@ def select_unlogged_actions(connection: sa.Connection, *, limit: int) -> list[Ad
     """Return the oldest actions that are not in the process log, or have failed since."""
     query = _ACTIONS.where(ADMIN_ACT.c.is_logged.is_(None)).order_by(ADMIN_ACT.c.at)
     rows = connection.execute(query.limit(limit))
-    return [AdminAction(**row._asdict() | {"role": AdminRole(row.role)}) for row in rows]
+    return [_row_to_action(row, as_stored=True) for row in rows]
 
 
 def mark_actions_logged(connection: sa.Connection, actions: Collection[AdminAction]) -> None:
@@ -280,11 +280,11 @@ def delete_request_inputs(connection: sa.Connection, *, before: datetime) -> Non
 def _row_to_action(row: sa.Row[Any], *, as_stored: bool = False) -> AdminAction:
     """Hide the passwords that earlier releases recorded. The ledger covers the stored values."""
     values = row._asdict() if as_stored else redact_values(row._asdict())
-    return AdminAction(**values | {"role": AdminRole(row.role)})
+    return AdminAction(**dict[str, Any](values, role=AdminRole(row.role)))
 
 
 def _row_to_request(row: sa.Row[Any]) -> ApprovalRequest:
-    return ApprovalRequest(**row._asdict() | {"role": AdminRole(row.role)})
+    return ApprovalRequest(**dict[str, Any](row._asdict(), role=AdminRole(row.role)))
 
 
 def _to_column_values(record: AdminAction | ApprovalRequest) -> dict[str, Any]:

@@ -185,7 +185,8 @@ def find_upgrade_time(connection: sa.Connection) -> datetime | None:
 
     Return None if this installation has always inspected attachments.
     """
-    return connection.scalar(sa.select(ATTACHMENT_UPGRADE.c.at))
+    query: sa.Select[datetime] = sa.select(ATTACHMENT_UPGRADE.c.at)
+    return connection.scalar(query)
 
 
 # --- signature reports ---------------------------------------------------------------------------
@@ -354,7 +355,8 @@ def count_signature_statuses(
 def find_oldest_check_due_time(connection: sa.Connection) -> datetime | None:
     """Return the earliest due time among the scheduled attachment checks."""
     due = _ATTACHMENT_COLUMNS.check_due_at
-    return connection.scalar(sa.select(due).where(due.is_not(None)).order_by(due).limit(1))
+    query: sa.Select[datetime] = sa.select(due).where(due.is_not(None)).order_by(due)
+    return connection.scalar(query.limit(1))
 
 
 def _decode_report(encoded: bytes | None) -> SignatureReport | None:

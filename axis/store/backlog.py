@@ -41,7 +41,7 @@ def count_backlog_by_system(
         .where(*build_delivery_conditions(DeliveryFilter(within=within)), c.system_id.is_not(None))
         .group_by(c.system_id)
     )
-    return {system_id: SystemBacklog(*counts) for system_id, *counts in connection.execute(query)}
+    return {row.system_id: SystemBacklog(*row[1:]) for row in connection.execute(query)}
 
 
 def select_largest_backlogs(

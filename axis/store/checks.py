@@ -327,5 +327,5 @@ def count_bytes_received(connection: sa.Connection, since: datetime) -> int:
     return int(connection.scalar(packages) or 0) + int(connection.scalar(attachments) or 0)
 
 
-def _fetch_tuples(connection: sa.Connection, query: sa.Select[Any]) -> list[Any]:
+def _fetch_tuples(connection: sa.Connection, query: sa.Select[*tuple[Any, ...]]) -> list[Any]:
     return [tuple(row) for row in connection.execute(query)]

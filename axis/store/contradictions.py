@@ -38,7 +38,7 @@ def select_contradictions(connection: sa.Connection, first_log: int = 0) -> list
 
 
 @cache  # the notary runs it in every round
-def _build_query() -> sa.Select[Any]:
+def _build_query() -> sa.Select[*tuple[Any, ...]]:
     c = LEDGER_CONTRADICTION.c
     query = sa.select(LEDGER_CONTRADICTION).where(c.log >= sa.bindparam("first"))
     return query.order_by(c.log.desc(), c.size.desc(), c.note.is_(None))

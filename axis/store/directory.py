@@ -320,7 +320,7 @@ def _read_facts(
 
 def _read_column_batches(
     connection: sa.Connection,
-    statement: sa.Select[Any],
+    statement: sa.Select[*tuple[Any, ...]],
     values_of: Mapping[str, int],
     *,
     numbered: bool,

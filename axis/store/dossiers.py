@@ -33,7 +33,7 @@ _FIELDS: Final = ("package_id", "digest", "step", "content_id", "received_at", "
 _CURRENT_DELIVERY: Final = (DELIVERY.c.package_id == PACKAGE.c.id) & (
     DELIVERY.c.state != DeliveryState.REDIRECTED.value
 )
-_HISTORY: Final = sa.union_all(
+_HISTORY: Final[sa.CompoundSelect[*tuple[Any, ...]]] = sa.union_all(
     sa.select(DOSSIER_CALL, PACKAGE.c.accepted, DELIVERY.c.state)
     .outerjoin(PACKAGE, PACKAGE.c.id == DOSSIER_CALL.c.package_id)
     .outerjoin(DELIVERY, _CURRENT_DELIVERY)
@@ -74,7 +74,8 @@ def _row_to_call(row: sa.Row[Any]) -> RecordedCall:
         state = CallState.ARRIVED
     elif row.accepted is False or row.state in ENDED_STATES:
         state = CallState.FAILED
-    values = {name: getattr(row, name) for name in _FIELDS} | {"step": DossierStep(row.step)}
+    values = {name: getattr(row, name) for name in _FIELDS}
+    values["step"] = DossierStep(row.step)
     return RecordedCall(**values, owner_id=row.owner_id, state=state)
 
 

@@ -78,7 +78,7 @@ def count_unsigned_entries(
     return connection.scalar(query) or 0
 
 
-def _summarize(connection: sa.Connection, log: int, size: int) -> sa.Select[Any]:
+def _summarize(connection: sa.Connection, log: int, size: int) -> sa.Select[Any, str, str]:
     """Build a query for the spans below ``size`` that are not stored."""
     last = connection.scalar(sa.select(sa.func.max(_S.start)).where(_is_stored(log, size)))
     start = _E.leaf_index - _E.leaf_index % sa.literal_column(str(SPAN_ENTRIES))

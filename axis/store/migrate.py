@@ -123,8 +123,7 @@ def find_schema_differences(engine: sa.Engine) -> list[Any]:
         context = MigrationContext.configure(
             connection, opts={"compare_type": True, "include_object": is_ours}
         )
-        found: list[Any] = compare_metadata(context, METADATA)
-        return found
+        return list(compare_metadata(context, METADATA))
 
 
 def _build_alembic_config(connection: sa.Connection | None) -> Config:

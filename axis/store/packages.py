@@ -496,7 +496,7 @@ def find_entry_contexts(
     names = ["kind", "document_id", "sign", "sender", "subject", "sender_office", "system_id"]
     names += ["accepted", "decided_at", "priority"]
     query = sa.select(p.id, p.status_code, *(p[name] for name in names))
-    packages = {
+    packages: dict[UUID, dict[str, Any]] = {
         key: dict(zip(names, row, strict=True), is_status=status is not None)
         for key, status, *row in connection.execute(query.where(build_id_filter(p.id, package_ids)))
     }

@@ -22,7 +22,7 @@ def list_provincial_assignments(connection: sa.Connection) -> dict[tuple[str, st
     return {(office, system): province for office, system, province in connection.execute(query)}
 
 
-def _select_recorded(table: sa.Table, *columns: sa.Column[Any]) -> sa.Select[Any]:
+def _select_recorded(table: sa.Table, *columns: sa.Column[Any]) -> sa.Select[*tuple[Any, ...]]:
     change, account = DIRECTORY_CHANGE.c, CONSOLE_ACCOUNT.c
     return (
         sa.select(*columns)

@@ -245,6 +245,7 @@ def group_deliveries(
     if chosen is not None:
         query = query.join(PACKAGE).where(chosen)
     found: dict[UUID, list[DeliveryGroup]] = {}
+    rest: list[Any]
     for key, state, *rest in connection.execute(query) if package_ids else ():
         found.setdefault(key, []).append(DeliveryGroup(key, DeliveryState(state), *rest))
     return found

@@ -180,7 +180,7 @@ def list_daily_traffic(
         .order_by(day)
     )
     return [
-        TrafficCount(**row._asdict() | {"deliveries": int(row.deliveries)})
+        TrafficCount(**dict[str, Any](row._asdict(), deliveries=int(row.deliveries)))
         for row in connection.execute(query)
     ]
 

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
 import sqlalchemy as sa
 
@@ -98,8 +99,11 @@ def select_registered_certificates(
     return [
         RegisteredCertificate(
             # Rows that an earlier release wrote may contain identity numbers.
-            **row._asdict()
-            | {name: hide_identity_numbers(getattr(row, name)) for name in ("subject", "issuer")},
+            **dict[str, Any](
+                row._asdict(),
+                subject=hide_identity_numbers(row.subject),
+                issuer=hide_identity_numbers(row.issuer),
+            ),
             bindings=tuple(bindings[row.sha256]),
         )
         for row in connection.execute(query)
@@ -215,7 +219,8 @@ def find_first_holder(connection: sa.Connection, sha256: bytes, now: datetime) -
     """Return the office that registered a certificate first, among those that still use it."""
     c = CERTIFICATE_BINDING.c
     in_use = c.certificate_sha256 == sha256, c.valid_to.is_(None) | (c.valid_to > now)
-    return connection.scalar(sa.select(c.office_id).where(*in_use).order_by(c.id).limit(1))
+    query: sa.Select[str] = sa.select(c.office_id).where(*in_use).order_by(c.id)
+    return connection.scalar(query.limit(1))
 
 
 def end_certificate_bindings(

@@ -162,9 +162,11 @@ def lock_held_items(
 def _read_held_items(connection: sa.Connection, query: sa.Select[Any]) -> list[HeldItem]:
     return [
         HeldItem(
-            **row._asdict()
-            | {"refusal": msgspec.convert(row.refusal, prepare_struct_type(Refusal))}
-            | {"state": HeldState(row.state)}
+            **dict[str, Any](
+                row._asdict(),
+                refusal=msgspec.convert(row.refusal, prepare_struct_type(Refusal)),
+                state=HeldState(row.state),
+            )
         )
         for row in connection.execute(query)
     ]

@@ -154,14 +154,13 @@ def _select(
     query = sa.select(PEER_RECEIVED_ITEM).where(*conditions).order_by(_C.seen_at, _C.doc_id)
     return [
         ReceivedItem(
-            **row._asdict()
-            | {
-                "recipients": tuple(row.recipients),
-                "refusal": row.refusal
-                and msgspec.convert(row.refusal, prepare_struct_type(Refusal)),
-                "copies": row.copies
+            **dict[str, Any](
+                row._asdict(),
+                recipients=tuple(row.recipients),
+                refusal=row.refusal and msgspec.convert(row.refusal, prepare_struct_type(Refusal)),
+                copies=row.copies
                 and tuple(msgspec.convert(c, prepare_struct_type(OfficeCopy)) for c in row.copies),
-            }
+            )
         )
         for row in connection.execute(query, parameters)
     ]

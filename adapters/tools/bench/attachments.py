@@ -134,7 +134,7 @@ class _AttachmentBench:
         Each chunk uses a new store object.
         """
         common: dict[str, Any] = {"system_id": _SYSTEM_ID, "now": datetime.now(UTC)}
-        more = common | {"settings": self.settings}
+        more: dict[str, Any] = common | {"settings": self.settings}
         first = max(1, megabytes // 2)
         upload = create_upload(self.engine, self.bodies, **more)
         for count, offset in ((first, 0), (megabytes - first, first * MIB)):

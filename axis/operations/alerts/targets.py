@@ -74,8 +74,9 @@ def iter_setting_problems(settings: AlertSettings) -> Iterator[tuple[str, AxisEr
 
     if settings.smtp_security not in _SMTP_SECURITY_MODES:
         yield refuse("smtp_security", settings.smtp_security, ", ".join(_SMTP_SECURITY_MODES))
-    if settings.lang not in ("vi", "en"):
-        yield refuse("lang", settings.lang, "vi, en")
+    lang: str = settings.lang  # a program's own settings have not been validated
+    if lang not in ("vi", "en"):
+        yield refuse("lang", lang, "vi, en")
     if (settings.mail_to or settings.escalate_to) and not settings.smtp_host:
         yield refuse("smtp_host", "–", "the host name of the mail server")
     for key, entries in (

@@ -87,7 +87,7 @@ class ExportFiles:
         """Check that there are exactly the files with these SHA-256 hashes, and ``unlisted``."""
         for path, digest in digests.items():
             with self.open(path) as file:
-                if hashlib.file_digest(file, "sha256").hexdigest() != digest:  # type: ignore[arg-type]
+                if hashlib.file_digest(file, "sha256").hexdigest() != digest:  # type: ignore[call-overload]
                     raise AxisError("audit.export-damaged", path=self.locate(path))
         for path in sorted(self.sizes.keys() - {*digests, *unlisted}):
             raise AxisError("audit.file-unlisted", path=self.locate(path))

@@ -137,7 +137,7 @@ def rotate_ledger_key(
             retiring.public,
             new.verifier.public,
             position,
-            [lambda text, signer=signer: signer.sign(text).blob for signer in signers],  # type: ignore[misc]
+            [lambda text, signer=signer: signer.sign(text).blob for signer in signers],
         )
         # 4. Record it, with the new key's signature on the last checkpoint of each log.
         texts = {year: note.partition("\n\n")[0] + "\n" for year, note in finals.items()}

@@ -47,7 +47,8 @@ def scale(per_month: float, as_json: bool, as_page: bool) -> None:
         return
     load = TrafficVolume(per_month=per_month)
     first, most = find_bottleneck(load)
-    wanted = estimate_resources(load) | {"breaks_first": first, "breaks_at_per_month": round(most)}
+    wanted = estimate_resources(load)
+    wanted.update(breaks_first=first, breaks_at_per_month=round(most))
     if as_json:
         print_json_object(wanted | {"used": estimate_utilisation(load)})
         return
