@@ -17,7 +17,8 @@ def unpack_wheel(wheel: str, site: Path) -> None:
     """Add a wheel's libraries to ``site``. Exit if they conflict with those of another wheel."""
     with ZipFile(wheel) as archive:
         for name in archive.namelist():
-            if name.endswith(("/", ".pyc")) or ".data/data/" in name or ".data/scripts/" in name:
+            is_unused = name.endswith(("/", ".pyc", ".c"))  # Cython's output differs by version
+            if is_unused or ".data/data/" in name or ".data/scripts/" in name:
                 continue
             path, content = site / name, archive.read(name)
             if path.exists() and path.read_bytes() != content:
