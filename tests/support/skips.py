@@ -12,7 +12,7 @@ EXPECTED_REASONS = (
     "needs root",  # .ci/run leaves these tests to its run as root
     "needs the file locks of Windows",
     "needs the right to mount a file system",  # root in a container may lack it
-    "needs Go 1.26",
+    "needs Go 1.27",
     "needs PowerShell 7",
     "needs the .NET SDK",
     "needs the Government's EdXML102 library",

@@ -51,7 +51,7 @@ def go(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The reader in Go, built; skips where there is no Go or its modules cannot be had."""
     tool = find_go()
     if tool is None:
-        pytest.skip("needs Go 1.26")
+        pytest.skip("needs Go 1.27")
     program = tmp_path_factory.mktemp("reader") / "reader"
     built = subprocess.run(
         [tool, "build", "-o", str(program), "."],
