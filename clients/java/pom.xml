@@ -39,11 +39,12 @@
       <plugin>
         <!-- The default version of Maven 3.8 ignores maven.compiler.release. -->
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.13.0</version>
+        <version>3.16.0</version>
       </plugin>
       <plugin>
+        <!-- Later versions refuse Maven 3.8, which ./run dist installs on Debian 12. -->
         <artifactId>maven-source-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.4.0</version>
         <executions>
           <execution>
             <goals>
