@@ -115,6 +115,5 @@ def read_snapshot(axis: SimulatedAxis) -> DatabaseSnapshot:
 
 def _to_request_record(row: sa.Row[Any]) -> ChangeRequestRecord:
     values = {name: getattr(row, name) for name in ChangeRequestRecord.__slots__}
-    return ChangeRequestRecord(
-        **values | {"kind": ChangeKind(row.kind), "outcome": ChangeOutcome(row.outcome)}
-    )
+    values.update(kind=ChangeKind(row.kind), outcome=ChangeOutcome(row.outcome))
+    return ChangeRequestRecord(**values)

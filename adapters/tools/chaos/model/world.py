@@ -217,9 +217,8 @@ class ModelSimulation:
 
     def note(self, act: DiaryAct, **facts: Any) -> None:
         """Append an entry to the diary."""
-        entry = DiaryEntry(
-            act=act, at=self.situation.now, **{"is_clock_right": not self.skew} | facts
-        )
+        facts.setdefault("is_clock_right", not self.skew)
+        entry = DiaryEntry(act=act, at=self.situation.now, **facts)
         self.update_state(diary=Diary((*self.situation.diary.entries, entry)))
 
     def note_delivery(self, act: DiaryAct, axis: str, delivery: Delivery, **facts: Any) -> None:
