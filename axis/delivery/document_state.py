@@ -28,7 +28,7 @@ from axis.delivery.model.status_rules import (
     ChangeRequestRecord,
 )
 from axis.delivery.model.values import Delivery, Package
-from axis.delivery.planning.history import DocumentRows, list_cancelled
+from axis.delivery.planning.history import DocumentRows, is_cancelled, list_cancelled
 from axis.delivery.rules.mailbox import find_notice_code
 from axis.delivery.rules.wishes import Change, Wish
 from axis.delivery.transport.causes import (
@@ -427,7 +427,7 @@ class DocumentReader:
         if reception is ReceptionState.RETURNED:
             status_code = REFUSED_STATUS
         expected = [
-            d for d in versions if not self._is_withdrawn(office_id, d) and not _is_cancelled(d)
+            d for d in versions if not self._is_withdrawn(office_id, d) and not is_cancelled(d)
         ] or versions[:1]
         return RecipientState(
             office_id=office_id,
@@ -500,9 +500,8 @@ class DocumentReader:
         for delivery in kept:
             is_reported = delivery.status_code not in {None, REFUSED_STATUS}
             is_reported &= not documents.may_have_only_update(delivery)
-            # A repetition can become needless, and the office then keeps its earlier copy.
-            is_kept = delivery.held_reason == SUPERSEDED_CAUSE and not delivery.fetched_at
-            is_kept &= documents.has_fetched(delivery)
+            is_kept = delivery.held_reason == SUPERSEDED_CAUSE  # a repetition became needless
+            is_kept &= documents.keeps_former_copy(delivery)
             if delivery.state is DeliveryState.CONFIRMED or is_reported or is_kept:
                 return ReceptionState.RECEIVED, delivery
         for delivery in kept:
@@ -605,11 +604,6 @@ class DocumentReader:
         return self._documents.packages[delivery.package_id]
 
 
-def _is_cancelled(delivery: Delivery) -> bool:
-    is_given_up = delivery.state is DeliveryState.UNDELIVERABLE
-    return is_given_up and delivery.held_reason != SUPERSEDED_CAUSE
-
-
 def _determine_outcome(
     documents: DocumentSet, reader: DocumentReader, recipients: Sequence[RecipientState]
 ) -> tuple[DocumentOutcome, tuple[Package, ...]]:
@@ -624,7 +618,7 @@ def _determine_outcome(
         for key in set[UUID]().union(*replacements)
         if key in documents.packages
         and not all(
-            documents.is_withdrawn(delivery) or _is_cancelled(documents.get_carrier(delivery))
+            documents.is_withdrawn(delivery) or is_cancelled(documents.get_carrier(delivery))
             for delivery in documents.list_deliveries([documents.packages[key]])
         )
     }

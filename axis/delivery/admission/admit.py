@@ -21,7 +21,6 @@ from axis.delivery.admission.national import (
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
 from axis.delivery.admission.routes import (
     AddressRouter,
-    DeliveryRoute,
     build_known_routes,
     build_no_local_recipient_error,
     build_peer_routes,
@@ -33,6 +32,7 @@ from axis.delivery.dossiers import PORTAL_DOOR
 from axis.delivery.model.status_rules import SENDER_STATUSES
 from axis.delivery.transport.causes import VXP_LINK_DOOR
 from axis.delivery.transport.lanes import PriorityLane, get_priority_lane
+from axis.delivery.transport.routing import DeliveryRoute
 from axis.directory.grace import list_signing_offices
 from axis.directory.groups import NO_GROUPS, OfficeGroups
 from axis.directory.inheritance import find_receiving_successor

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 
-from axis.delivery.admission.routes import DeliveryRoute
+from axis.delivery.transport.routing import DeliveryRoute
 from axis.directory.groups import OfficeGroups, is_group_address
 from axis.directory.moves import list_code_keys
 from axis.directory.national_list import get_code_key

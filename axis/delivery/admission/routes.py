@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Final
 
 from axis.delivery.admission.policy import SendingPolicy, enforce_policy
+from axis.delivery.transport.routing import NO_SYSTEM, DeliveryRoute
 from axis.directory.errors import (
     GroupUnknownError,
     OfficeUnknownError,
@@ -28,22 +29,6 @@ _UNKNOWN_ADDRESS_ERRORS: Final = (
     RecipientNotYetError,
     RecipientUnknownError,
 )
-NO_SYSTEM = "no-system"  #: the office is known, but no system receives its documents
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class DeliveryRoute:
-    """The office and system that receive a package for one of its addressees."""
-
-    address: OrganId  #: as the sender wrote it
-    office_id: str  #: the receiving office
-    served: str | None  #: the receiving office's code, if it is not the addressed office
-    system_id: str | None  #: None while no system receives the office's documents
-    held_reason: str | None
-    group: str | None = None  #: the group through which it was addressed
-    is_holder: bool = False  #: not addressed, but it has the document that the package is about
-    to_peer: bool = False  #: whether its system is another axis
-    to_national: bool = False  #: whether that axis is reached over a VXP link
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

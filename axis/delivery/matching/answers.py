@@ -7,7 +7,6 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
-from uuid import UUID
 
 from axis.delivery.matching.references import DocumentMatch, build_ambiguity_error, narrow_matches
 from axis.delivery.model.document import is_change, is_recall, is_update
@@ -59,16 +58,18 @@ def match_answer(
     implied.sort(
         key=lambda r: (r.asked_at, documents.get_delivery(r.delivery_id).address == reporter)
     )
-    if candidates or not any(_has_fetched_change(documents, r) for r in known):
+    if candidates or not any(_has_fetched_change(documents, r, offices) for r in known):
         # They count only if the office names them, or has fetched nothing that asks it
         asking = {request.package_id for request in known}
         known[:0] = [
-            r for r in implied if r.package_id not in asking and _has_fetched_change(documents, r)
+            r
+            for r in implied
+            if r.package_id not in asking and _has_fetched_change(documents, r, offices)
         ]
     if not candidates:
         known += [r for r in implied if all(other.asked_at < r.asked_at for other in known)]
     known = [request for request in known if str(request.package_id) == name] or _select_meant(
-        documents, known, [p for m in candidates or matches for p in m.named], status
+        documents, known, [p for m in candidates or matches for p in m.named], status, offices
     )
     effect, request = evaluate_change_answer(
         known, comes=status.status_code.value, document_id=name, reporter=status.sender.organ_id
@@ -95,6 +96,7 @@ def _select_meant(
     requests: Sequence[ChangeRequestRecord],
     named: Sequence[Package],
     status: StatusEnvelope,
+    offices: Collection[str],
 ) -> list[ChangeRequestRecord]:
     """Return the requests that an answer can mean.
 
@@ -115,13 +117,15 @@ def _select_meant(
         ]
         # Status 13 has no name of its own, so an office that has fetched it names the update.
         is_taken_back = any(
-            r.kind is ChangeKind.TAKE_BACK and _is_pending(r) and _has_fetched_change(documents, r)
+            r.kind is ChangeKind.TAKE_BACK
+            and _is_pending(r)
+            and _has_fetched_change(documents, r, offices)
             for r in recalls
         )
         if own and not is_taken_back and (any(map(_is_pending, own)) or not recalls):
             return own
         requests = [r for r in requests if r in own or r in recalls] if own else requests
-    fetched = [r for r in requests if _has_fetched_change(documents, r)] or list(requests)
+    fetched = [r for r in requests if _has_fetched_change(documents, r, offices)] or list(requests)
     # Systems that send updates under the document's own name do not answer them. A replacement
     # can be answered under its own name, but a status 13 or a namesake has none.
     namesakes = {package.id for package in named}
@@ -140,9 +144,14 @@ def _select_meant(
     return fetched
 
 
-def _has_fetched_change(documents: DocumentSet, request: ChangeRequestRecord) -> bool:
-    notices = documents.list_deliveries([documents.packages[request.package_id]])
-    own = [notice for notice in notices if notice.office_id == request.office_id]
+def _has_fetched_change(
+    documents: DocumentSet, request: ChangeRequestRecord, offices: Collection[str]
+) -> bool:
+    digest = documents.packages[request.package_id].digest
+    notices = documents.list_deliveries(
+        p for p in documents.packages.values() if p.digest == digest
+    )
+    own = [notice for notice in notices if notice.office_id in {request.office_id, *offices}]
     is_elsewhere = not own and request.outcome is not ChangeOutcome.MOOT
     return is_elsewhere or any(
         documents.has_fetched(documents.get_carrier(notice)) for notice in own
@@ -159,13 +168,13 @@ def apply_answer(
     """Settle a request, and the other requests to the offices that the same answer covers."""
     is_agreed = answer.status_code == StatusCode.CHANGE_AGREED
     outcome = ChangeOutcome.AGREED if is_agreed else ChangeOutcome.REFUSED
-    by_change: dict[UUID, list[ChangeRequestRecord]] = defaultdict(list)
+    by_change: dict[bytes, list[ChangeRequestRecord]] = defaultdict(list)
     for other in documents.iter_requests():
         if _is_pending(other) and (
             other.office_id in offices or other.office_id == request.office_id
         ):
-            by_change[other.package_id].append(other)
-    others = by_change.pop(request.package_id, [])
+            by_change[documents.packages[other.package_id].digest].append(other)
+    others = by_change.pop(documents.packages[request.package_id].digest, [])
     answered = {r.delivery_id for r in others if r.kind in STOPPING_CHANGE_KINDS}
     for requests in by_change.values():  # further recalls of the same packages
         recalls = [

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 from uuid import UUID
 
@@ -39,12 +39,13 @@ from axis.ledger.entry import EntrySealer, SealedLedgerEntry
 
 if TYPE_CHECKING:
     from axis.delivery.admission.admit import AdmissionResult
-    from axis.delivery.admission.routes import DeliveryRoute
     from axis.delivery.rules.intent import Intent
+    from axis.delivery.transport.routing import DeliveryRoute
     from axis.directory.snapshot import Directory
 
 #: Readers and migrations write no ledger entries, so they need no secret.
 _UNUSED_SEALER: Final = EntrySealer(bytes(32))
+_NEVER: Final = datetime.min.replace(tzinfo=UTC)
 _NO_REQUESTS: Final[Mapping[UUID, ChangeRequestRecord]] = {}
 
 
@@ -391,6 +392,12 @@ class DocumentSet:
         """Return whether an office has fetched a delivery, also if it must fetch it again."""
         return self.restore_former_fetch(delivery).fetched_at is not None
 
+    def keeps_former_copy(self, delivery: Delivery) -> bool:
+        """Return whether an office still has the copy that a delivery was to repeat."""
+        if (at := max(self.former_fetches[delivery.id].values(), default=None)) is None:
+            return False
+        return not (self.is_given_back(delivery, since=at) or self.is_returned(delivery, since=at))
+
     def may_reach_office(self, delivery: Delivery) -> bool:
         """Return whether an office may have received a delivery, or may still receive it."""
         carrier = self.get_carrier(delivery)
@@ -429,16 +436,18 @@ class DocumentSet:
         since = since or delivery.routed_at
         if not self.has_content(self.packages[delivery.package_id]):
             versions = (d for d in sent if self.has_content(self.packages[d.package_id]))
-            since = max((version.routed_at for version in versions), default=since)
-        # An office that refuses a later text keeps the first one that it has.
+            times = (d.routed_at for d in versions if d.state is not DeliveryState.RECALLED)
+            since = max(times, default=since)
         texts = [self.get_carrier(d) for d in sent if self.has_content(self.packages[d.package_id])]
-        first = min(filter(self.has_fetched, texts), key=lambda d: d.routed_at, default=None)
-        files = (d for d in texts if d is first or not is_change(self.packages[d.package_id]))
-        return any(
-            file.status_code not in REGISTERED_STATUSES
-            and (self._find_refusal(file) or since) > since
-            for file in files
-        )
+        returned_at, is_held = _NEVER, False
+        for text in sorted(texts, key=lambda d: d.routed_at):
+            at = None if text.status_code in REGISTERED_STATUSES else self._find_refusal(text)
+            # An office that refuses a later text keeps the one that it has.
+            if at and not (is_held and is_change(self.packages[text.package_id])):
+                returned_at, is_held = max(returned_at, at), False
+            elif text.routed_at > returned_at:
+                is_held |= self.has_fetched(text) and not self.is_given_back(text)
+        return returned_at > since
 
     def _find_refusal(self, delivery: Delivery) -> datetime | None:
         """Return when a delivery was returned. A status 02 names only one of an office's copies."""

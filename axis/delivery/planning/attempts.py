@@ -24,6 +24,7 @@ from axis.delivery.transport.causes import (
     VXP_LINK_DOOR,
 )
 from axis.delivery.transport.states import ABANDONED_STATES, UNDELIVERED_STATES, DeliveryState
+from axis.envelope.values import BusinessType
 
 _FATES: Final = {
     **dict.fromkeys((DeliveryState.ROUTED, DeliveryState.OFFERED), Fate.QUEUED),
@@ -84,7 +85,7 @@ class AttemptReader:
             office_id=delivery.office_id,
             system_id=delivery.system_id,
             fate=fate,
-            entered_at=delivery.routed_at,
+            entered_at=(fate is Fate.SUPERSEDED and delivery.fetched_at) or delivery.routed_at,
             fetched_at=delivery.fetched_at,
             may_be_held=(may_be_held or self.is_in_doubt(delivery)) and not is_returned,
             is_returned=is_returned,
@@ -93,18 +94,23 @@ class AttemptReader:
                 for request in documents.list_requests_about(delivery)
             ),
             is_retried=delivery.id in documents.retried,
-            is_final=fate in _STOPPED_FATES and self._was_stopped_elsewhere(delivery),
+            is_final=self._has_ended_elsewhere(delivery, fate),
             # The national axis gives a package to every office that it names.
             is_firm=package.id in documents.shared_changes
             or package.door == VXP_LINK_DOOR
             or delivery.held_reason in LINK_CAUSES,
         )
 
-    def _was_stopped_elsewhere(self, delivery: Delivery) -> bool:
-        """Return whether a peer has stopped a delivery, or the plan of a replaced document."""
-        if self._directory.is_peer(delivery.system_id):
+    def _has_ended_elsewhere(self, delivery: Delivery, fate: Fate) -> bool:
+        """Return whether a peer has stopped a delivery, or the plan of another document."""
+        if fate in _STOPPED_FATES and self._directory.is_peer(delivery.system_id):
             return delivery.routed_at >= (self._decided_at or delivery.routed_at)
-        return has_left_with_document(self._documents, delivery)
+        if self._rows.is_paper(delivery.package_id):
+            return has_left_with_document(self._documents, delivery)
+        package = self._documents.packages[delivery.package_id]
+        return package.business_type == BusinessType.REPLACE and self._documents.is_withdrawn(
+            delivery
+        )
 
     def is_in_doubt(self, delivery: Delivery) -> bool:
         """Return whether a delivery shows no fetch, but a restore may have lost one."""

@@ -86,7 +86,7 @@ def build_change_statement(
             statement, takes=frozenset(envelope.addresses), recalled_update=named
         )
     elif is_update(package):
-        statement = _describe_update(documents, admission, match.document, statement)
+        statement = _describe_update(documents, submission, match.document, statement)
     elif isinstance(envelope, DocumentEnvelope):
         replaced = envelope.business.replacements
         own = (item for item in replaced if _names(documents, item.document_id, match.document))
@@ -99,11 +99,22 @@ def build_change_statement(
 
 
 def _describe_update(
-    documents: DocumentSet, admission: AdmissionResult, document: Document, statement: Statement
+    documents: DocumentSet, submission: PackageSubmission, document: Document, statement: Statement
 ) -> Statement:
+    admission = submission.admission
     takes = list_receivers(admission.envelope, ReceiverType.REMOVED) - set(admission.envelope.added)
     # A peer needs the signed update before it can give the document to an added office.
-    to = {route.address for route in admission.added if route.to_peer or admission.from_peer}
+    to: set[str] = {
+        route.address for route in admission.added if route.to_peer or admission.from_peer
+    }
+    # It must also learn that an office which has returned the document is no longer a recipient.
+    for delivery in documents.list_deliveries(documents.list_packages(document)) if takes else ():
+        is_remote = (
+            documents.get_directory().is_peer(delivery.system_id) and not admission.from_peer
+        )
+        is_remote &= delivery.system_id not in submission.vxp_links
+        if is_remote and delivery.address in takes and documents.is_returned(delivery):
+            to.add(delivery.address)
     if admission.unnamed:
         wishes = read_intent(documents, document).wishes
         to |= {r.address for r in admission.unnamed if wishes[r.address].is_wanted} - takes

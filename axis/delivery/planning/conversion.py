@@ -157,9 +157,7 @@ class _Conversion:
         for request in (request for own in self._requests.values() for request in own):
             target = self._documents.find_delivery(request.delivery_id)
             if target and request.kind in STOPPING_CHANGE_KINDS and request.cancelled_at:
-                is_explained = (
-                    request.cancelled_at in times or request.cancelled_at == target.routed_at
-                )
+                is_explained = request.cancelled_at in times | {request.asked_at, target.routed_at}
                 if not is_explained and is_update(self._documents.packages[target.package_id]):
                     repeated[target.package_id, request.cancelled_at, False].add(target.address)
         for (key, at, is_withdrawal), codes in sorted(repeated.items()):

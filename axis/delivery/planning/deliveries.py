@@ -6,13 +6,12 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.ids import derive_delivery_id
 from axis.delivery.model.values import Delivery, Package
 from axis.delivery.transport.lanes import get_priority_lane
 from axis.delivery.transport.rerouting import reroute_delivery
-from axis.delivery.transport.routing import RoutingResult
+from axis.delivery.transport.routing import DeliveryRoute, RoutingResult
 from axis.delivery.transport.states import DeliveryEvent, DeliveryState
 from axis.delivery.transport.transitions import apply_event
 from axis.ledger.entry import LedgerEntry

@@ -7,7 +7,6 @@ from datetime import datetime
 
 from msgspec import structs
 
-from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.matching.statuses import build_status_entry, find_status_documents
 from axis.delivery.model.document import (
     Document,
@@ -24,6 +23,7 @@ from axis.delivery.planning.placement import add_addresses
 from axis.delivery.planning.planner import plan_deliveries
 from axis.delivery.planning.recording import record_statement
 from axis.delivery.transport.causes import LinkCause
+from axis.delivery.transport.routing import DeliveryRoute
 from axis.directory.inheritance import find_written_office
 from axis.envelope.values import OrganId, StatusEnvelope
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from functools import cached_property
 from uuid import UUID
 
@@ -153,6 +153,10 @@ class DocumentRows:
         wishes = [share.wish for share in self.list_shares(code)]
         return max(wishes, key=lambda wish: (bool(wish.is_wanted), wish.is_wanted is not None))
 
+    def index_substitutes(self, codes: Iterable[str]) -> dict[str, str]:
+        """Return the addresses that an operator has redirected to one of some others."""
+        return {source: code for code in codes for source in self._list_sources(code, {code})}
+
     def _is_redirected(self, delivery: Delivery) -> bool:
         return self.documents.get_carrier(delivery).state is DeliveryState.REDIRECTED
 
@@ -172,16 +176,20 @@ class DocumentRows:
         return sources
 
 
+def is_cancelled(delivery: Delivery) -> bool:
+    """Return whether an operator has cancelled a delivery."""
+    return (
+        delivery.state is DeliveryState.UNDELIVERABLE and delivery.held_reason != SUPERSEDED_CAUSE
+    )
+
+
 def list_cancelled(documents: DocumentSet, document: Document) -> frozenset[UUID]:
     """Return the packages after the first that an operator has cancelled for all their offices."""
     cancelled = set()
     for package in documents.list_packages(document)[1:]:
         sent = map(documents.get_carrier, documents.list_deliveries([package]))
-        ends = {
-            d.state is DeliveryState.UNDELIVERABLE and d.held_reason != SUPERSEDED_CAUSE
-            for d in sent
-            if not documents.is_withdrawn(d) and d.state is not DeliveryState.REDIRECTED
-        }
-        if ends == {True}:
+        own = [d for d in sent if d.state is not DeliveryState.REDIRECTED]
+        others = [d for d in own if not is_cancelled(d)]
+        if len(others) < len(own) and all(map(documents.is_withdrawn, others)):
             cancelled.add(package.id)
     return frozenset(cancelled)

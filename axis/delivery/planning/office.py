@@ -22,7 +22,12 @@ from axis.delivery.planning.history import DocumentRows
 from axis.delivery.planning.routes import DocumentRouter
 from axis.delivery.rules.mailbox import Attempt, Need, plan_mailbox
 from axis.delivery.rules.wishes import Change, Item
-from axis.delivery.transport.causes import LINK_CAUSES, SUPERSEDED_CAUSE, UNKNOWN_RECEPTION_CAUSE
+from axis.delivery.transport.causes import (
+    LINK_CAUSES,
+    SUPERSEDED_CAUSE,
+    UNKNOWN_RECEPTION_CAUSE,
+    VXP_LINK_DOOR,
+)
 from axis.delivery.transport.lanes import PriorityLane
 from axis.delivery.transport.states import (
     OPEN_STATES,
@@ -88,13 +93,11 @@ class OfficePlan:
     def is_withdrawn(self, delivery: Delivery) -> bool:
         """Return whether a needless delivery is so by the sender's will, and not just outdated."""
         item = self._get_item(delivery)
-        return not self._is_wanted(delivery) or any(
+        is_wanted = self.needs_paper(delivery) or self.rows.find_wish(delivery.address).is_wanted
+        return not is_wanted or any(
             change.item == item or (change.concerns(item) and item not in change.given_since)
             for change in self._list_withdrawals(delivery)
         )
-
-    def _is_wanted(self, delivery: Delivery) -> bool:
-        return bool(self.needs_paper(delivery) or self.rows.find_wish(delivery.address).is_wanted)
 
     def _list_withdrawals(self, delivery: Delivery) -> list[Change]:
         wishes = (share.wish for share in self.shares if share.code == delivery.address)
@@ -142,16 +145,21 @@ class OfficePlan:
         key = self.choose_package(need.item)
         # A peer forwards the package again, if an office needs what has been deleted here.
         is_awaited = not own and key in self.documents.purged and self.documents.is_from_peer(key)
-        return not (is_told or is_awaited) and self.may_deliver(key)
+        # A local sender must see that the national axis cannot serve an office that it has added.
+        is_added = self.documents.packages[key].door == VXP_LINK_DOOR and any(
+            need.code in s.adds and not s.is_forwarded for s in self.rows.document.statements
+        )
+        if not own and isinstance(need.item, UUID) and not need.is_notice:
+            sent = self.documents.list_deliveries([self.documents.packages[key]])
+            if sent and all(map(self.documents.is_withdrawn, sent)):
+                return False  # the replacement has been recalled
+        return not (is_told or is_awaited) and (is_added or self.may_deliver(key))
 
     def _is_surplus(self, delivery: Delivery) -> bool:
         documents, need = self.documents, self._find_need(delivery)
         carrier = documents.get_carrier(delivery)
-        if carrier.state not in UNDELIVERED_STATES:
+        if need or carrier.state not in UNDELIVERED_STATES:
             return False
-        if need:  # a repetition for a successor may be needless where the address leads now
-            is_back = need.receipt and need.receipt.is_former and documents.has_moved(delivery)
-            return bool(is_back and need.receipt and need.receipt.office_id == delivery.office_id)
         package = documents.packages[delivery.package_id]
         is_foreign = (
             package.business_type == BusinessType.REPLACE or package.id in documents.shared_changes
@@ -160,21 +168,19 @@ class OfficePlan:
             # Another document may need it, unless it has only followed this one.
             is_own = package.id not in documents.shared_changes and self.is_asked(package.id)
             return is_own and not (delivery.carried_by or delivery.redirect_of)
+        if is_foreign and self.rows.find_wish(delivery.address).is_wanted is None:
+            return False  # the plan of the replaced document has just started it
         if delivery.carried_by:
-            return not (documents.has_fetched(carrier) or carrier.status_code)
+            is_held = documents.has_fetched(carrier) or documents.former_fetches[delivery.id]
+            return not (is_held or carrier.status_code)
         # A system may still confirm what it has fetched, unless that would undo a later package.
-        is_outdated = self._is_wanted(delivery) or self.is_notice(delivery)
+        is_outdated = any(s.wish.is_wanted for s in self.shares) or self.is_notice(delivery)
         return delivery.fetched_at is None or is_outdated or documents.is_given_back(delivery)
 
     def carry_out(self) -> None:
         """Stop, start and combine deliveries."""
         documents = self.documents
-        for delivery in filter(self._router.is_astray, self.list_deliveries()):
-            # A change follows its document, which the scheduler may just have moved.
-            if delivery.state in QUEUED_STATES and self.is_asked(delivery.package_id):
-                move_delivery(
-                    documents, delivery, self._router.find_route(delivery.address), self.now
-                )
+        self._follow_moved_papers()
         for delivery in self.list_deliveries():
             is_new = documents.is_queued_now(delivery) or documents.has_moved(delivery)
             if is_new and self._is_waiting(delivery) and delivery.routed_at < self._earliest:
@@ -182,7 +188,7 @@ class OfficePlan:
         _, surplus = self.compare()
         for delivery in sorted(surplus, key=lambda item: item.carried_by is None):
             self._stop(delivery)
-        if any(delivery.fetched_at or self._find_need(delivery) for delivery in surplus):
+        if any(len(self.codes) > 1 or d.fetched_at for d in surplus):
             self.compare()  # they no longer have a place in the order
         wishes = self.rows.intent.wishes
         # A carrier that starts again takes its addresses along, so it comes first.
@@ -193,9 +199,26 @@ class OfficePlan:
                 self._start(need)
         self._combine()
 
+    def _follow_moved_papers(self) -> None:
+        """Take changes along with their document. The scheduler leaves them where that was."""
+        documents, deliveries = self.documents, self.list_deliveries()
+        moved = {
+            d.address
+            for d in deliveries
+            if documents.has_moved(d) and not self.is_asked(d.package_id)
+        }
+        for delivery in deliveries if moved else ():
+            is_queued = delivery.state in QUEUED_STATES and self.is_asked(delivery.package_id)
+            if is_queued and delivery.address in moved and self._router.is_astray(delivery):
+                route = self._router.find_route(delivery.address)
+                move_delivery(documents, delivery, route, self.now)
+
     def _stop(self, delivery: Delivery) -> None:
         documents = self.documents
-        is_held = documents.has_fetched(delivery) or delivery.status_code
+        is_held = bool(delivery.status_code)
+        if documents.former_fetches[delivery.id]:  # its status may be about a copy that is gone
+            is_held = documents.keeps_former_copy(delivery)
+        is_held |= delivery.fetched_at is not None
         if self.is_withdrawn(delivery) and (not is_held or documents.is_given_back(delivery)):
             is_unknown = self.rows.is_paper(delivery.package_id) and self._reader.is_in_doubt(
                 documents.get_carrier(delivery)
@@ -226,24 +249,23 @@ class OfficePlan:
         ) and not (carrier.status_code == REFUSED_STATUS or documents.is_given_back(carrier))
         is_failure = carrier.ended_at is not None
         is_kept &= not (is_failure and carrier.held_reason in LINK_CAUSES)
+        is_answered = any(r.answered_at for r in documents.list_requests_about(delivery))
+        # The system may still confirm what it has fetched before the delivery failed.
+        is_open = is_failure and carrier.state is not DeliveryState.REFUSED
+        is_open &= route.office_id == carrier.office_id and not (need.was_recalled or is_answered)
         if carrier.fetched_at and carrier.state is not DeliveryState.RECALLED:
             for served in self.list_deliveries():
                 if delivery.id in {served.id, served.carried_by}:
-                    documents.put_former_fetch(served, carrier.routed_at if is_kept else None)
-        is_answered = any(r.answered_at for r in documents.list_requests_about(delivery))
-        is_answered |= carrier.state is DeliveryState.REFUSED
-        is_open = is_failure and not (need.was_recalled or is_answered)
+                    at = carrier.routed_at if is_kept and not is_open else None
+                    documents.put_former_fetch(served, at)
         restart_delivery(
             documents,
             delivery,
             route,
             self.now,
             reason=GIVEN_AGAIN_REASON if need.was_recalled else None,
-            status_code=carrier.status_code if is_kept and not need.is_notice else None,
-            # The system may still confirm what it has fetched before the delivery failed.
-            fetched_at=delivery.fetched_at
-            if is_open and delivery.id in documents.retried
-            else None,
+            status_code=carrier.status_code if is_kept and isinstance(need.item, int) else None,
+            fetched_at=delivery.fetched_at if is_open else None,
         )
 
     def _combine(self) -> None:
@@ -255,7 +277,7 @@ class OfficePlan:
         ]
         waiting.sort(
             key=lambda d: (
-                d.fetched_at is None and d.status_code is None,
+                not (documents.has_fetched(d) or d.status_code),
                 d.state is DeliveryState.HELD,
                 documents.has_moved(d) or d.id in documents.indirect,
                 documents.is_queued_now(d),
@@ -275,7 +297,8 @@ class OfficePlan:
             carrier = next(iter(received), None) or carriers.setdefault(
                 (item, delivery.office_id), delivery
             )
-            is_own = delivery.status_code or (delivery.fetched_at and not received)
+            is_own = delivery.status_code not in {None, carrier.status_code}
+            is_own |= bool(delivery.fetched_at and not received)
             if carrier.id != delivery.id and not is_own and not self.is_settled(delivery):
                 carry_delivery(documents, delivery, carrier, self.now)
                 for other in map(documents.get_delivery, (d.id for d in others)):

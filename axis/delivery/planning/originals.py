@@ -12,7 +12,7 @@ from datetime import datetime
 
 from msgspec import structs
 
-from axis.delivery.admission.routes import DeliveryRoute, build_no_local_recipient_error
+from axis.delivery.admission.routes import build_no_local_recipient_error
 from axis.delivery.model.document import Document, is_real_document_number, is_update
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.submission import PackageSubmission
@@ -28,6 +28,7 @@ from axis.delivery.planning.planner import plan_deliveries
 from axis.delivery.planning.recording import prepare_document, record_statement
 from axis.delivery.planning.resubmission import list_lacking
 from axis.delivery.planning.retries import retry_failures
+from axis.delivery.transport.routing import DeliveryRoute
 from axis.ledger.events import RECEIVER_ADDED
 
 

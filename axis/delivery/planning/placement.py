@@ -11,7 +11,7 @@ from axis.delivery.model.document import Document, RecipientAddress, is_update
 from axis.delivery.model.document_set import DocumentSet
 
 if TYPE_CHECKING:
-    from axis.delivery.admission.routes import DeliveryRoute
+    from axis.delivery.transport.routing import DeliveryRoute
 
 
 def place_document(documents: DocumentSet, new: Document) -> Document:

@@ -38,13 +38,16 @@ def record_statement(
     now = statement.recorded_at
     later = [other for other in document.statements if other.place > statement.place and new_codes]
     documents.put_statement(document, statement)
-    router = DocumentRouter(DocumentRows(documents, document), now)
+    rows = DocumentRows(documents, document)
+    router = DocumentRouter(rows, now)
     addresses = document.index_addresses()
     for other in (statement, *later):
         codes = addresses.keys() if other is statement else addresses.keys() & new_codes
-        if found := _find_meant_addresses(
-            documents, other, router, map(addresses.__getitem__, codes)
-        ):
+        found = _find_meant_addresses(documents, other, router, map(addresses.__getitem__, codes))
+        if other is statement:  # a withdrawal from a substitute takes what was redirected to it
+            moved = rows.index_substitutes(statement.takes)
+            found |= {code: named for code, named in moved.items() if code not in statement.takes}
+        if found:
             amended = structs.replace(other, stands_for=other.stands_for | found, recorded_at=now)
             documents.put_statement(document, amended)
 
@@ -60,7 +63,7 @@ def _find_meant_addresses(
     if statement.kind is StatementKind.UPDATE and not statement.is_repeated:
         named |= statement.to | statement.adds
     others = [address for address in addresses if address.code not in named]
-    if not (named and others):
+    if not (named and others) or statement.number:  # a resubmission names nobody else
         return {}
     # A removal outweighs the rest, so it comes last.
     ordered = sorted(named, key=lambda code: (code in statement.takes, code))

@@ -68,7 +68,7 @@ def derive_requests(office: OfficePlan) -> Iterator[ChangeRequestRecord]:
         is_standing = request.kind in STOPPING_CHANGE_KINDS and not request.cancelled_at
         is_restarted = target.routed_at >= request.asked_at and office.needs_paper(target)
         if is_standing and is_restarted and request.package_id != target.package_id:
-            yield replace(request, cancelled_at=target.routed_at)
+            yield replace(request, cancelled_at=request.asked_at)  # another address needs the copy
         else:
             yield request
 
@@ -79,9 +79,12 @@ def _derive_for_change(
     documents, statement = office.documents, change.statement
     notice = _find_notice(office, change, find_notice_code(change, share.code), attempts)
     is_coming = share.code in statement.unlisted
-    if notice is None and not is_coming and not office.may_deliver(statement.package_id):
+    is_absent = notice is None or notice.fate is Fate.FAILED
+    if is_absent and not is_coming and not office.may_deliver(statement.package_id):
         return  # the office answers the other axis
     told_at = SOON if is_coming else find_telling_time(notice)
+    # A held or parked change is routed again when it is released.
+    office_id = notice.office_id if notice and notice.fate is not Fate.STALLED else office.office_id
     targets = [
         attempt
         for attempt in own
@@ -103,7 +106,7 @@ def _derive_for_change(
             package_id=statement.package_id,
             delivery_id=key,
             target_package_id=target.package_id,
-            office_id=notice.office_id if notice else office.office_id,
+            office_id=office_id,
             kind=change.kind,
             outcome=ChangeOutcome.UNKNOWN if is_doubtful and change.is_withdrawal else outcome,
             asked_at=office.now,
@@ -137,6 +140,8 @@ def _merge(
     target = documents.get_delivery(derived.delivery_id)
     stored = documents.find_request(derived.package_id, target.id)
     if stored is None:
+        if derived.cancelled_at and derived.outcome is ChangeOutcome.PENDING:
+            return replace(derived, outcome=ChangeOutcome.MOOT)  # it has never been asked
         return _inherit_answer(documents, derived)
     is_withdrawn = derived.kind in STOPPING_CHANGE_KINDS and not derived.cancelled_at
     is_renewed = renewed_at is not None and renewed_at > stored.asked_at
@@ -151,15 +156,18 @@ def _merge(
     is_over = derived.cancelled_at and stored.outcome is not ChangeOutcome.PENDING
     if stored.answered_at or is_over:
         return replace(stored, cancelled_at=derived.cancelled_at)
-    return replace(derived, asked_at=stored.asked_at)
+    derived = replace(derived, asked_at=stored.asked_at)
+    return _inherit_answer(documents, derived) if stored.outcome is ChangeOutcome.MOOT else derived
 
 
 def _inherit_answer(documents: DocumentSet, request: ChangeRequestRecord) -> ChangeRequestRecord:
     """Return a new request as answered if its office had the copy when it answered the change."""
     target = documents.get_delivery(request.delivery_id)
-    for other in documents.list_answers(request.package_id, request.office_id, target.redirect_of):
+    # A peer may report its operator's redirection after the substitute's answer.
+    source = target.redirect_of if documents.get_directory().is_peer(target.system_id) else None
+    for other in documents.list_answers(request.package_id, request.office_id, source):
         assert other.answered_at is not None  # noqa: S101
-        has_copy = other.delivery_id == target.redirect_of or target.routed_at < other.answered_at
+        has_copy = other.delivery_id == source or target.routed_at < other.answered_at
         is_open = request.outcome is ChangeOutcome.PENDING and other.kind is request.kind
         if is_open and (has_copy or request.kind not in STOPPING_CHANGE_KINDS):
             return replace(

@@ -14,7 +14,6 @@ from typing import Final
 from msgspec import structs
 
 from axis.delivery.admission.admit import AdmissionResult
-from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.model.document import Document, is_recall
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.statements import Statement, StatementKind
@@ -27,7 +26,8 @@ from axis.delivery.planning.placement import add_addresses
 from axis.delivery.planning.recording import prepare_document, record_statement
 from axis.delivery.planning.retries import retry_failures
 from axis.delivery.planning.routes import DocumentRouter
-from axis.delivery.transport.causes import LinkCause
+from axis.delivery.transport.causes import SUPERSEDED_CAUSE, LinkCause
+from axis.delivery.transport.routing import DeliveryRoute
 from axis.delivery.transport.states import ENDED_STATES, DeliveryState
 from axis.delivery.versions import index_version_chains
 
@@ -122,7 +122,8 @@ def list_lacking(
         for copy in (*copies, *(d for d in replacing if not documents.is_withdrawn(d)))
         if (carrier := documents.restore_former_fetch(documents.get_carrier(copy)))
         if (carrier.fetched_at or at) < at or carrier.status_code
-        if not (documents.is_missing(copy) or documents.is_returned(carrier))
+        if not documents.is_missing(copy) or _needs_no_repetition(rows, copy)
+        if not documents.is_returned(carrier)
         if carrier.state is not DeliveryState.REDIRECTED
     }
     # An address whose file was redirected is served by the office that has got it instead.
@@ -131,21 +132,32 @@ def list_lacking(
     live += [d for d in copies if d.redirect_of and d.address not in named and moved & named]
     live = [delivery for delivery in live if delivery.address not in moved]
     chains = index_version_chains(documents, list(filter(documents.is_missing, live)))
+    agreed = {router.find_route(d.address).office_id for d in live if _has_agreed(rows, d)}
     lacking, codes, served = [], set[str](), set[str]()
     for delivery in live:
         carrier = documents.get_carrier(delivery)
         sources = {share.source for share in rows.list_shares(delivery.address)}
-        if (
-            router.find_route(delivery.address).office_id in holders
-            or (carrier.id in chains and chains[carrier.id].is_covered(carrier))
-            or _has_agreed(rows, delivery)
-        ):
+        office_id = router.find_route(delivery.address).office_id
+        if rows.find_wish(delivery.address).is_wanted:
+            is_served = carrier.id in chains and chains[carrier.id].is_covered(carrier)
+        else:
+            is_served = office_id in agreed
+        if is_served or office_id in holders or _has_agreed(rows, delivery):
             served |= sources - {delivery.address}
         else:
             lacking.append(delivery)
             meant = {code for code in sources if item in rows.intent.wishes[code].given}
             codes |= meant - {delivery.address} or meant
     return lacking, codes - served
+
+
+def _needs_no_repetition(rows: DocumentRows, delivery: Delivery) -> bool:
+    """Return whether an office has an earlier copy, and is not waiting for the failed one."""
+    carrier = rows.documents.get_carrier(delivery)
+    is_over = (
+        carrier.held_reason == SUPERSEDED_CAUSE or not rows.find_wish(delivery.address).is_wanted
+    )
+    return is_over and rows.documents.keeps_former_copy(carrier)
 
 
 def _has_agreed(rows: DocumentRows, delivery: Delivery) -> bool:

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
-from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.model.document import Document
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.statements import Statement
@@ -14,6 +13,7 @@ from axis.delivery.model.status_rules import REFUSED_STATUS
 from axis.delivery.model.values import Delivery
 from axis.delivery.planning.history import DocumentRows
 from axis.delivery.rules.wishes import select_current
+from axis.delivery.transport.routing import DeliveryRoute
 from axis.delivery.transport.states import DeliveryState
 from axis.ledger.events import RECEIVER_ADDED
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
 from msgspec import structs
 
@@ -12,6 +13,9 @@ from axis.delivery.planning.history import DocumentRows
 from axis.delivery.planning.routes import DocumentRouter
 from axis.delivery.transport.states import DeliveryState
 from axis.directory.inheritance import find_written_office
+
+#: States in which no check of the routes brings a delivery back.
+_RESTING_STATES: Final = {DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE, DeliveryState.PARKED}
 
 
 def void_revoked_facts(rows: DocumentRows, now: datetime) -> None:
@@ -24,19 +28,19 @@ def void_revoked_facts(rows: DocumentRows, now: datetime) -> None:
             code: named
             for code, named in statement.stands_for.items()
             if code not in addresses
-            or addresses[code].group == named
+            or named in {addresses[code].group, rows.index_substitutes([named]).get(code)}
             or find_written_office(directory, named, statement.at) in router.list_offices(code)
         }
         if kept != statement.stands_for:
             amended = structs.replace(statement, stands_for=kept, recorded_at=now)
             documents.put_statement(document, amended)
+            documents.concerned[document.id] = None
     for delivery in documents.list_deliveries(rows.packages):
         for office_id in documents.former_fetches[delivery.id].keys() - router.list_offices(
             delivery.address
         ):
             documents.put_former_fetch(replace(delivery, office_id=office_id), None)
-        is_stopped = delivery.state in {DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE}
-        if is_stopped and delivery.office_id not in router.list_offices(delivery.address):
+        if delivery.state in _RESTING_STATES and router.is_astray(delivery):
             route = router.find_route(delivery.address)
             moved = replace(delivery, office_id=route.office_id, system_id=route.system_id)
             documents.changes.update(replace(moved, fetched_at=None, status_code=None))

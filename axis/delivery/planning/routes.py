@@ -5,10 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import datetime
 
-from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute
 from axis.delivery.model.values import Delivery
 from axis.delivery.planning.history import DocumentRows
-from axis.delivery.transport.routing import RoutingFacts, resolve_address
+from axis.delivery.transport.routing import NO_SYSTEM, DeliveryRoute, RoutingFacts, resolve_address
 from axis.delivery.transport.states import DeliveryState
 from axis.directory.values import HeldAddress, HoldReason, OfficeState
 from axis.envelope.values import OrganId
@@ -21,7 +20,7 @@ class DocumentRouter:
         self._rows, self._directory, self._now = rows, rows.documents.get_directory(), now
         self._addresses = rows.document.index_addresses()
         self._facts = RoutingFacts(
-            document_type=rows.papers[0].document_type if rows.papers else None,
+            document_type=rows.packages[0].document_type if rows.packages else None,
             subunits={code: a.subunit for code, a in self._addresses.items() if a.subunit},
         )
         self._routes: dict[str, tuple[DeliveryRoute, list[str]]] = {}

@@ -33,6 +33,7 @@ class Intent:
         self.wishes: dict[str, Wish] = defaultdict(Wish)  #: by address
         self.in_force: set[int] = set()  #: the papers that were not recalled on their own
         self._past: list[Statement] = []  #: all but the recalls of updates
+        self._revived: list[frozenset[str]] = []  #: for each, its addressees that were not wanted
         self._struck = frozenset[int]()  #: the places in ``_past`` that count for nobody
         self._replays: dict[tuple[frozenset[int], int], Intent] = {}
         # Rule 1: statements count in the order of their arrival.
@@ -69,6 +70,7 @@ class Intent:
             self._strike(statement, self.indexes[statement.recalled_update])
         else:
             statement = self._limit(statement) if statement.is_repeated else statement
+            self._revived.append(frozenset(c for c in statement.to if not self.wishes[c].is_wanted))
             self._past.append(statement)
             taken = statement.expand(statement.takes)
             self._ask(statement, taken)
@@ -132,7 +134,9 @@ class Intent:
         if is_original and index not in self.in_force and not statement.is_forwarded:
             # An update has added these addresses before the original arrived.
             codes |= {code for code, w in self.wishes.items() if w.is_wanted and w.decisions}
-        standing = self.list_standing() - {self.indexes.get(key) for key in statement.omits}
+        standing = self.list_standing()
+        left = standing - {self.indexes.get(key) for key in statement.omits}
+        standing = left if any(map(self._has_text, left)) else standing
         # What this statement gives back to one address stands for the others too.
         restored = (self.wishes[c] for c in codes - statement.adds if not self.wishes[c].is_wanted)
         standing |= self.in_force & set[int]().union(*(w.taken for w in restored if has_text))
@@ -170,6 +174,10 @@ class Intent:
                 standing & wish.given if is_relayed else standing - (wish.left_out - wish.taken)
             )
             standing -= {i for i in standing if is_new_text and i < index and papers[i].has_text}
+        elif code in statement.relayed and papers[index].has_text:
+            # Another axis would take an earlier update for the latest one.
+            updates = (s.package_id for s in self._past if s.kind is StatementKind.UPDATE)
+            standing = standing - set(filter(self._has_text, map(self.get_item, updates)))
         own = set() if statement.package_id in statement.omits else {index}
         brought = select_current(papers, standing | own)
         if is_added and papers[index].has_text and not (wish.given or is_relayed):
@@ -208,9 +216,12 @@ class Intent:
     def _withdraw(self, statement: Statement, wish: Wish, papers: frozenset[int]) -> Change:
         item = self.get_item(statement.package_id)
         change = Change(statement, _WITHDRAWAL_KINDS[statement.kind], item, papers - {item})
-        for earlier in wish.changes:  # none of them is about this one
+        for earlier in wish.changes:  # no earlier change concerns this withdrawal
             if isinstance(item, int) and item not in earlier.concerned:
-                earlier.given_since.setdefault(item, statement.at)
+                earlier.spared.add(item)
+            other = earlier.item  # nor does it concern an earlier removal without a text
+            if isinstance(other, int) and other not in papers and not self._has_text(other):
+                change.spared.add(other)
         wish.put_change(change)
         return change
 
@@ -248,6 +259,8 @@ class Intent:
                 self._withdraw(recall, wish, updates)
                 wish.settled.clear()
             if result.is_wanted and not wish.is_wanted:
+                if wish.standing and updates.isdisjoint(change.item for change in wish.standing):
+                    continue  # the recall of its removal has not addressed it
                 wish.decisions.append(
                     SenderDecision(DecisionKind.SEND, recall.package_id, recall.at)
                 )
@@ -259,7 +272,9 @@ class Intent:
         key = struck, len(self._past)
         if key not in self._replays:
             left = [
-                structs.replace(s, takes=frozenset(), omits=s.omits | {s.package_id})
+                structs.replace(
+                    s, to=self._revived[place], takes=frozenset(), omits=s.omits | {s.package_id}
+                )
                 if place in struck
                 else s
                 for place, s in enumerate(self._past)

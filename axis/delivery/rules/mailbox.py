@@ -37,7 +37,7 @@ class Fate(Enum):
 
 WAITING_FATES: Final = frozenset({Fate.QUEUED, Fate.STALLED})
 #: The sender or an operator knows of these ends, and must ask for another attempt.
-_FINAL_FATES: Final = frozenset({Fate.FAILED, Fate.CANCELLED, Fate.REDIRECTED})
+_FINAL_FATES: Final = frozenset({Fate.FAILED, Fate.CANCELLED})
 
 
 @dataclass(slots=True, eq=False, kw_only=True)
@@ -123,6 +123,7 @@ class _Mailbox:
                 if index not in share.skipped:
                     self._should[index].append(share)
         self._indexes = sorted(item for item in self._should if isinstance(item, int))
+        self._places: dict[Item, int] = defaultdict(int)  #: by replacement, its last paper
         #: by address, the copies that the office has been asked to give back
         self._recalled: dict[str, set[Attempt]] = defaultdict(set)
 
@@ -138,31 +139,39 @@ class _Mailbox:
         for change, share in changes:
             if change.kind is ChangeKind.REPLACE and isinstance(change.item, UUID):
                 self._should[change.item].append(share)
-        replacements = [item for item in self._should if isinstance(item, UUID)]
+                self._places[change.item] = max(self._places[change.item], *change.concerned)
+        items = [*self._indexes, *self._places]
         first = [need for need in needs if need.item not in self._should]
         last = [need for need in needs if need.item in self._should]
-        return [*first, *self._plan_papers([*self._indexes, *replacements]), *last]
+        return [*first, *self._plan_papers(items), *last]
 
     def _plan_withdrawal(self, change: Change, share: Share) -> Need | None:
         """Return the need for a withdrawal, and note which copies it has asked back."""
         statement, code = change.statement, find_notice_code(change, share.code)
+        if all(other.code != code for other in self._shares):
+            code = share.code  # the change names the office that has got its packages instead
         own = self._list_own(share.code)
         held = [
             attempt
             for attempt in own
             if attempt.may_be_held and change.concerns(attempt.item)
             if change.find_cancellation(attempt.item) is None
+            # What the office has fetched since then, it has fetched for another address.
+            if attempt.item not in self._should or (attempt.fetched_at or _NEVER) < statement.at
         ]
         notices = self._list_visible(change.item, code)
         received = [notice for notice in notices if notice.fate is Fate.RECEIVED]
         need, told = None, [(notice.office_id, notice.entered_at) for notice in received]
+        # A system may act on a withdrawal that it has fetched and not confirmed.
+        stalled = (n for n in notices if n.may_be_held and n not in received)
+        told += [(n.office_id, min(n.entered_at, n.fetched_at)) for n in stalled if n.fetched_at]
         is_redirected = share.source != code and any(code in notice.codes for notice in notices)
         is_named = code in statement.to or code in statement.presumed or is_redirected
         is_firm = any(notice.is_firm and notice.fate in WAITING_FATES for notice in notices)
         if held or (is_named and not change.overridden_at) or is_firm:
             # The withdrawal must follow all that it asks for.
             times = [a.entered_at for a in held if a.item not in self._should]
-            if statement.is_repeated and any(a.fate is not Fate.GIVEN_BACK for a in held):
+            if statement.first_at and any(a.fate is not Fate.GIVEN_BACK for a in held):
                 times.append(statement.at)
             after = max(times, default=_NEVER)
             receipt = next((notice for notice in received if notice.entered_at >= after), None)
@@ -212,7 +221,7 @@ class _Mailbox:
                     needs.append(need)
             for need in needs:
                 yield need
-                if need.is_due and need.item in self._list_texts():
+                if need.is_due and need.item in (self._list_texts()[1:] or items):
                     due.add(need.code)
                 if attempt := self._find_last(need):
                     at = _NEVER if attempt.fate is Fate.STALLED else attempt.entered_at
@@ -228,6 +237,8 @@ class _Mailbox:
         change = next(change for change in share.wish.changes if change.item == item)
         sent = [a for a in self._by_item[item] if share.code in a.codes]
         is_named = share.code in change.statement.to or share.wish.is_wanted
+        if any(a.is_final for a in sent) or (share.wish.is_wanted is None and not sent):
+            return False  # the replacement was recalled, or the address has only got a note
         if share.code in due or any(is_named or a.may_be_held or a.is_firm for a in sent):
             return True
         copies = [a for a in self._list_own(share.code) if change.concerns(a.item)]
@@ -274,7 +285,7 @@ class _Mailbox:
             later = []
         if later and any(a.fate is Fate.SUPERSEDED for a in self._list_visible(index, code)):
             return waiting is None or self._has_any(later, code, waiting)
-        later += [item for item in self._should if isinstance(item, UUID)]
+        later += [item for item, place in self._places.items() if place >= index]
         return self._papers[index].has_text and self._has_any(later, code, waiting)
 
     def _has_any(self, items: Iterable[Item], code: str, waiting: Attempt | None) -> bool:
@@ -290,6 +301,8 @@ class _Mailbox:
     def _has_ended(self, item: Item, code: str, after: datetime) -> bool:
         """Return whether an item has failed for an address, and nothing calls for a new attempt."""
         current = [a for a in self._by_item[item] if code in a.codes and not a.is_former]
+        if self._is_redirected(item, code):
+            return True
         if any(attempt.fate in WAITING_FATES or attempt.is_retried for attempt in current):
             return False
         return any(
@@ -297,6 +310,11 @@ class _Mailbox:
             for attempt in current
             if attempt.fate in _FINAL_FATES or attempt.is_final
         )
+
+    def _is_redirected(self, item: Item, code: str) -> bool:
+        """Return whether an item has gone elsewhere. That includes copies from another system."""
+        own = (a for a in self._by_item[item] if code in a.codes)
+        return any(a.fate is Fate.REDIRECTED and not a.is_retried for a in own)
 
     def _list_own(self, code: str) -> list[Attempt]:
         return [attempt for attempt in self._attempts if code in attempt.codes]
@@ -308,14 +326,17 @@ class _Mailbox:
     def _find_last(self, need: Need) -> Attempt | None:
         """Return the attempt that will be the last to bring an item."""
         receipt, attempts = need.receipt, self._list_visible(need.item, need.code)
-        if any(
-            a.fate is Fate.REDIRECTED and not a.is_retried and need.code in a.codes
-            for a in attempts
-        ):
-            return None  # it carries the same file from the sender's next system
+        if self._is_redirected(need.item, need.code):
+            return None
         for attempt in (attempt for attempt in attempts if attempt.fate in WAITING_FATES):
-            # A copy that the same office has received carries the waiting one.
-            if not receipt or receipt.is_former or receipt.office_id != attempt.office_id:
+            # A copy that the same office has received carries it, unless it has its own status.
+            is_apart = attempt.may_be_held and not attempt.fetched_at
+            if (
+                not receipt
+                or receipt.is_former
+                or receipt.office_id != attempt.office_id
+                or is_apart
+            ):
                 return attempt
         return receipt
 

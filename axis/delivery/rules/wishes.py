@@ -39,6 +39,7 @@ class Change:
     is_gift: bool = False  #: it is an update that makes the address wanted again
     #: the papers that the address has been given after it, with the time
     given_since: dict[int, datetime] = field(default_factory=dict)
+    spared: set[int] = field(default_factory=set)  #: other removals, which it is not about
     overridden_at: datetime | None = None  #: when the sender took the withdrawal back
 
     @property
@@ -57,7 +58,7 @@ class Change:
             return True
         # The office may have got a paper that it was never meant to have.
         is_unmeant = isinstance(item, int) and item != self.item and item not in self.given_since
-        return self.is_whole and is_unmeant
+        return self.is_whole and is_unmeant and item not in self.spared
 
     def find_cancellation(self, item: Item) -> datetime | None:
         """Return when the sender decided that the address shall have a withdrawn item after all."""

@@ -6,7 +6,6 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.admission.routes import NO_SYSTEM
 from axis.delivery.model.status_rules import REGISTERED_STATUSES
 from axis.delivery.model.values import Delivery
 from axis.delivery.transport.causes import (
@@ -18,6 +17,7 @@ from axis.delivery.transport.causes import (
     LinkCause,
 )
 from axis.delivery.transport.routing import (
+    NO_SYSTEM,
     RoutingFacts,
     RoutingResult,
     resolve_delivery_address,
@@ -247,6 +247,7 @@ def is_misdelivered(
         return is_asked and resolution is not None and resolution.by_rule
 
     is_handed_over = delivery.state in MISDELIVERED_STATES and delivery.system_id is not None
+    is_handed_over |= delivery.state is DeliveryState.PARKED and delivery.fetched_at is not None
     return is_handed_over and not any(
         map(is_right, (delivery.routed_at, delivery.fetched_at or now, now))
     )

@@ -7,12 +7,28 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute
 from axis.delivery.model.values import Delivery
 from axis.directory.errors import RecipientNotYetError, RecipientUnknownError
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress, HoldReason, ResolvedAddress
 from axis.envelope.values import OrganId
+
+NO_SYSTEM = "no-system"  #: the office is known, but no system receives its documents
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DeliveryRoute:
+    """The office and system that receive a package for one of its addressees."""
+
+    address: OrganId  #: as the sender wrote it
+    office_id: str  #: the receiving office
+    served: str | None  #: the receiving office's code, if it is not the addressed office
+    system_id: str | None  #: None while no system receives the office's documents
+    held_reason: str | None
+    group: str | None = None  #: the group through which it was addressed
+    is_holder: bool = False  #: not addressed, but it has the document that the package is about
+    to_peer: bool = False  #: whether its system is another axis
+    to_national: bool = False  #: whether that axis is reached over a VXP link
 
 
 @dataclass(frozen=True, slots=True)

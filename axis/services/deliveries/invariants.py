@@ -91,7 +91,8 @@ def _judge_document(engine: sa.Engine, document_id: UUID, now: datetime) -> Docu
         find_written_office(directory, d.address, now) != d.office_id
         for d in documents.list_deliveries(documents.packages.values())
     )
-    recent = set(violations) if now - changed_at < CORRECTION_TIME and is_reorganised else set()
+    is_recent = is_reorganised and now - changed_at < CORRECTION_TIME
+    recent = {v for v in violations if is_recent and v.invariant is not DeliveryInvariant.ONCE}
     recent.update(
         violation
         for violation in violations

@@ -9,7 +9,6 @@ from datetime import datetime
 from uuid import UUID
 
 from axis.delivery.admission.admit import AdmissionResult, describe_addressees, get_document_type
-from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.events import PackageArrival
 from axis.delivery.matching.change_targets import list_changed_names
 from axis.delivery.matching.statuses import build_status_entry
@@ -25,6 +24,7 @@ from axis.delivery.model.values import Delivery, Package
 from axis.delivery.tasks.citations import list_answered_names
 from axis.delivery.transport.causes import NATIONAL_SENDER_CAUSE, LinkCause
 from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.routing import DeliveryRoute
 from axis.delivery.transport.states import DeliveryState
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import (

@@ -455,6 +455,21 @@ async def test_an_office_that_has_moved_here_is_asked_about_its_removal(scene):
     assert (scene.collect(), scene.collect(G22)) == ({"1": 1, "99": 1}, {"1": 1, "99": 1})
 
 
+async def test_an_office_that_reports_on_a_letter_from_before_its_move_is_a_recipient(scene):
+    scene.move(H41, H14, here=False)
+    scene.move(G22, here=True)
+    scene.nation.post(package(letter := document(1, sender=H41, to=(G22, H14))))
+    await scene.settle(1)
+    assert scene.collect() == {"1": 1}
+    scene.move(H41, H14, here=True)
+    await scene.send(status(StatusCode.REGISTERED, letter, reporter=H14, target=H41), H14)
+    rows = await scene.province.read_rows("trace", letter.document_id)
+    state = next(row["document"] for row in rows if "document" in row)
+    shown = {r["addresses"][0]: r["status_code"] for r in state["recipients"]}
+    assert (shown, scene.collect()) == ({G22: None, H14: "03"}, {"1": 1})
+    scene.assert_consistent()
+
+
 async def test_a_national_recall_needs_no_answer_here_from_an_office_that_has_moved_back(scene):
     scene.nation.post(package(letter := document(1, to=(H14,))))
     await scene.settle(1)

@@ -16,9 +16,9 @@ from axis.delivery.admission.admit import (
     admit_package,
 )
 from axis.delivery.admission.policy import parse_policy
-from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.admission.types import require_status_used
 from axis.delivery.transport.lanes import PriorityLane
+from axis.delivery.transport.routing import DeliveryRoute
 from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
 from axis.envelope.types.registry import TypeRegistry, TypeRegistryEntry, TypeVersionState
 from axis.envelope.values import CustomMessage, ManifestReference

@@ -17,6 +17,7 @@ from tests.delivery.builders import (
     document,
     recall,
     refused,
+    replacement,
     status,
     update,
 )
@@ -417,3 +418,41 @@ def test_a_recall_to_an_office_without_a_system_is_held(exchange) -> None:
     exchange.groups = build_group("A")
     held = exchange.get(exchange.send(recall("all")), "B")
     assert (held.state, held.held_reason) == ("held", "no-system")
+
+
+@pytest.mark.parametrize("later", [update(), replacement(number=94), update(add="C"), status("02")])
+def test_a_recalled_replacement_stays_stopped(exchange, later) -> None:
+    exchange.deliver(document())
+    wrong = exchange.send(replacement())
+    exchange.send(recall(of="doc-93"))
+    exchange.send(later)
+    assert exchange.states(wrong) == {"A": "recalled"}
+    assert exchange.asked(wrong) == {"A": "replace moot"}
+
+
+def test_a_replacement_does_not_go_to_an_office_that_has_only_got_a_note(exchange) -> None:
+    exchange.deliver(document())
+    exchange.deliver(update("C"))
+    assert exchange.states(exchange.send(replacement())) == {"A": "routed"}
+
+
+@pytest.mark.parametrize("is_fetched", [False, True])
+@pytest.mark.parametrize("withdrawal", [recall("C"), update("B", remove="C")])
+def test_a_substitute_can_be_named_in_a_withdrawal(exchange, withdrawal, is_fetched) -> None:
+    original = exchange.send(document("A B"))
+    exchange.redirect(original, "A", "C")
+    exchange.advance(original, "C" * is_fetched, "fetch", "confirm")
+    change = exchange.send(withdrawal)
+    state = "confirmed" if is_fetched else "recalled"
+    assert exchange.states(original) == {"A": "redirected", "B": "routed", "C": state}
+    assert exchange.asked(change)["C"].endswith("pending" if is_fetched else "stopped")
+    assert "A" not in exchange.states(change)
+
+
+def test_the_recall_of_another_update_does_not_restore_a_removed_office(exchange) -> None:
+    original = exchange.send(document("A B"))
+    exchange.send(update(remove="B"))
+    exchange.send(recall(of="doc-92"))
+    exchange.send(update("A B", number=94))
+    exchange.send(recall("A B", of="doc-94", number=95))
+    assert exchange.states(original) == {"A": "routed", "B": "recalled"}

@@ -8,6 +8,7 @@ from uuid import UUID
 import pytest
 from msgspec.structs import replace
 
+from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.model.values import Delivery, Package
 from axis.delivery.transport.states import DeliveryState
@@ -206,6 +207,29 @@ async def test_a_status_13_asks_one_receiver_before_and_after_it_has_completed(
         assert outcomes(axis, again) == {(H14, ChangeKind.TAKE_BACK, ChangeOutcome.STOPPED)}
     assert states(axis, sent) == {H41: "confirmed", H14: "recalled"}
     assert deliveries(axis, sent)[H41].status_code == "06"
+
+
+async def test_a_status_about_a_changed_circular_loads_only_its_own_office(
+    axis: Installation, monkeypatch
+) -> None:
+    paper, loaded, real = document(to=(H41, H14, G17)), set(), DocumentSet.load_deliveries
+
+    def load_deliveries(documents, rows):
+        loaded.update(row.address for row in rows)
+        real(documents, rows)
+
+    async with axis.running():
+        for envelope in (paper, change(BusinessType.UPDATE, paper)):
+            for delivery in deliveries(axis, await send(axis, envelope)).values():
+                take(axis, delivery)
+        monkeypatch.setattr(DocumentSet, "load_deliveries", load_deliveries)
+        for code in ("01", "16", "03", "06"):
+            assert (await report(axis, code, paper)).accepted
+        assert loaded == {H41}
+        assert (await report(axis, "02", paper, by=H14)).accepted
+        take(axis, deliveries(axis, await report(axis, "13", paper, by=G22, to=H41))[H41])
+        assert (await report(axis, "15", paper)).accepted
+    assert loaded == {H41, H14}
 
 
 async def test_an_update_adds_and_removes_receivers(axis: Installation) -> None:

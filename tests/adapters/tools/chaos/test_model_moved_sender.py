@@ -44,8 +44,8 @@ def test_a_delayed_package_does_not_undo_a_later_decision(province, story):
 @pytest.mark.parametrize(
     ("story", "office", "ending"),
     [
-        ("file download file move addition+", DEPARTMENT, ("file 0", "file 1", "addition 2")),
-        ("file download update move addition+", DEPARTMENT, ("file 0", "update 1", "addition 2")),
+        ("file download file move addition+", DEPARTMENT, ("file 1", "addition 2")),
+        ("file download update move addition+", DEPARTMENT, ("update 1", "addition 2")),
         ("file update download recall@1 move addition+", DEPARTMENT, ("file 0", "addition 3")),
         ("file download addition+ move removal+", DEPARTMENT, ("removal 2",)),
         ("file update download update move recall@1", WARD, ("recall 3", "file 0")),
@@ -104,9 +104,9 @@ def test_an_unrecorded_recipient_is_treated_like_a_recorded_one(province, kind, 
     assert run("file download move") == (reception if ending else "unknown", expected)
 
 
-def test_a_late_agreement_to_a_cancelled_removal_brings_the_letter_again(province):
-    story = "file download move removal+ addition+ fetch agreement+@1"
-    assert run_story(province, story)[1][DEPARTMENT].count("file 0") == 2
+def test_a_late_agreement_to_a_removal_spares_the_letter_that_has_followed_it(province):
+    story = "file download move removal+ fetch addition+ fetch agreement+@1"
+    assert run_story(province, story)[1][DEPARTMENT] == ("removal 1", "file 0", "addition 2")
 
 
 @pytest.mark.parametrize(
