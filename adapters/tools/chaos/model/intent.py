@@ -243,6 +243,10 @@ class DocumentIntent:
             else:
                 continue
             self.withdrawals[address].append(entry)
+        # The remaining recipients keep their text, which may be an earlier one.
+        if any(wish is not False for wish in self.wishes.values()):
+            versions = (name for name in self.packages[1:] if TEXTS[name].is_version)
+            self.doubtful.update(n for n in versions if not any(map(self.wishes.get, TEXTS[n].to)))
 
     def _recall_update(self, recall: str) -> None:
         first = self.packages.index(TEXTS[recall].names[0])

@@ -136,6 +136,8 @@ def _is_withdrawn(intent: DocumentIntent, entry: DiaryEntry) -> bool:
     )
     if is_known and not (_is_stored(before, entry) and intent.has_agreed_to_return(offices)):
         return False
+    if not {*TEXTS[name].removes}.isdisjoint(addresses) and len(addresses) > 1:
+        return False  # a successor learns that its predecessor was removed
     is_unwanted = all(intent.wishes[address] is False for address in addresses)
     if name == intent.original:
         return is_unwanted
@@ -347,7 +349,10 @@ class _AddressJudge:
         later = packages[max(map(packages.index, recalls)) + 1 :]
         exempt = {name for name in later if {*TEXTS[name].to} & {*self._addresses}}
         withdrawn = [name for name in self._held if name not in exempt]
-        if self._has_version(withdrawn) and not (is_told or has_failed):
+        # Status 02 also returns what the office downloads afterwards.
+        is_named = any({*TEXTS[name].to} & {*self._addresses} for name in recalls)
+        has_returned = self._intent.list_statuses(self._offices, "02") and not is_named
+        if self._has_version(withdrawn) and not (is_told or has_failed or has_returned):
             yield DeliveryInvariant.RECALL_REACHES, f"the recall of {self._where} is missing"
 
     def _has_version(self, names: Sequence[str]) -> bool:

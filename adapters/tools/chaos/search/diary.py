@@ -28,15 +28,23 @@ class Diary(Intent):
     doubtful: frozenset[tuple[str, str]] = frozenset()
     #: offices and the papers that they had when they downloaded a withdrawal
     asked_back: frozenset[tuple[str, str]] = frozenset()
+    #: offices and the papers that they had to download again, and have not
+    relisted: frozenset[tuple[str, str]] = frozenset()
     #: offices and withdrawals that named only some of the office's addresses
     partial: frozenset[tuple[str, str]] = frozenset()
     said: dict[tuple[str, str], str] = field(default_factory=dict)  #: the last status about a paper
     agreed: frozenset[str] = frozenset()  #: the withdrawals that stood when A agreed to one
+    declined: frozenset[str] = frozenset()  #: those that had been sent when it declined one
     acts: tuple[str, ...] = ()  #: what the operator has done
 
     def __copy__(self) -> Diary:
         tables: dict[str, Any] = {k: dict(v) for k, v in vars(self).items() if isinstance(v, dict)}
         return replace(self, **tables)
+
+    @property
+    def is_reorganised(self) -> bool:
+        """Whether A has been merged or divided, even if that has been revoked."""
+        return any(act.startswith("reform") for act in self.acts)
 
     def lead(self, address: str) -> str:
         """Return the office to which an address leads."""
@@ -57,7 +65,11 @@ class Diary(Intent):
     def is_due(self, office: str, paper: str) -> bool:
         """Return whether the sender wants an office to have the text of a paper."""
         meant = [name for address in self.list_wanted(office) for name in self.meant[address]]
-        meant += [name for address, name in self.repeated if address in self.list_wanted(office)]
+        meant += [
+            name
+            for address, name in self.repeated
+            if address in self.list_wanted(office) or office == "C"
+        ]
         is_meant = any(PAPERS[name].text == PAPERS[paper].text for name in meant)
         return is_meant and paper not in (self.recalled or ())
 
@@ -92,6 +104,14 @@ class Diary(Intent):
         inherited = self.said.get(("A", paper)) if office == self.successor else None
         return self.said.get((office, paper), inherited)
 
+    def forget_answer(self, office: str, paper: str) -> None:
+        """Note that an office is asked again. Its earlier answer may stand."""
+        for key in [
+            key for key in self.said if (self.get_successor(key[0]), key[1]) == (office, paper)
+        ]:
+            del self.said[key]
+            self.doubtful |= {key}
+
     def withdraws(self, paper: str, office: str) -> bool:
         """Return whether a paper asks an office to give back the whole document."""
         addresses, named = self.list_addresses(office), set(PAPERS[paper].withdraws)
@@ -106,7 +126,18 @@ class Diary(Intent):
     def get_key(self) -> object:
         """Return a value that is equal for diaries that have the same future."""
         copies = sorted(self.copies, key=lambda copy: self.lead(copy.office))
-        notes = self.seen, self.doubtful, self.asked_back, self.partial, self.repeated
-        sets = [*map(sorted, (*notes, self.said.items())), sorted(self.agreed)]
+        notes: tuple[frozenset[tuple[str, str]], ...] = (
+            self.seen,
+            self.doubtful,
+            self.asked_back,
+            self.partial,
+            self.repeated,
+        )
+        notes += (self.relisted,)
+        sets = [
+            *map(sorted, (*notes, self.said.items())),
+            sorted(self.agreed),
+            sorted(self.declined),
+        ]
         recalled = self.recalled and sorted(self.recalled)
         return self.sent, sorted(self.decisions.items()), recalled, copies, *sets, self.acts

@@ -120,7 +120,7 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
                         for about, word in diary.said.items()
                         if word != "02" or diary.get_successor(about[0]) != office
                     }
-                ahead.append(new.paper)
+                ahead += [new.paper] * (delivery.state is not DeliveryState.FETCHED)
         self._listed = listed
 
     def _judge(self) -> None:
@@ -153,6 +153,7 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
                 (NAMES[request.package_id], request.outcome.value)
                 for request in documents.iter_requests()
                 if find_office(request.office_id) == office
+                if request.answered_at or not request.cancelled_at
             }
             failed = {
                 NAMES[d.package_id]

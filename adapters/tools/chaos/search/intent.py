@@ -28,6 +28,7 @@ class Intent:
     meant: dict[str, frozenset[str]] = field(default_factory=dict)
     #: by address, the papers that the sender's present system has ever had carried to it
     offered: dict[str, frozenset[str]] = field(default_factory=dict)
+    unrepeated: frozenset[str] = frozenset()  #: the papers that only a former system has sent
     #: addresses and the texts that were submitted again. They may get them, but need not.
     repeated: frozenset[tuple[str, str]] = frozenset()
     #: addresses and the papers that left them out while they were recipients
@@ -57,7 +58,7 @@ class Intent:
         paper, self.sent[name] = PAPERS[name], addressees
         for address in self._list_recipients():
             if address in addressees:
-                self.meant[address] |= {name}
+                self.meant[address] |= self.list_equal(name)
             elif address not in paper.withdraws:
                 self.left_out |= {(address, name)}
                 self.stayed |= {(address, name)}
@@ -100,6 +101,13 @@ class Intent:
             self.offer_current(address)
         self.decisions[address] = (*self.decisions.get(address, ()), decision)
 
+    def note_restored(self, addresses: Collection[str]) -> None:
+        """Note that what a resubmission gives back to one address may go to the others too."""
+        for address in addresses:
+            others = {name for other in addresses for name in self.meant[other]}
+            others -= self.meant[address]
+            self.repeated |= {(address, name) for name in others} - self.left_out
+
     def offer_current(self, address: str) -> None:
         """Note that an address gets its last text and due date, and a text that is not blocked."""
         decisive = self.list_decisive([address])
@@ -108,7 +116,9 @@ class Intent:
         dated = [name for name in decisive if PAPERS[name].due_month]
         for name in (*texts[max(clean, default=0) :], *dated[-1:]):
             same = [n for n in self.sent if n in FILES and PAPERS[n].text == PAPERS[name].text]
-            self._offer(address, same[-1] if same else name)  # of equal files, it gets the last
+            # Of equal files it gets the last, unless they are in quarantine.
+            chosen = same[0 if PAPERS[name].text in self.blocked else -1 :] or [name]
+            self._offer(address, *(n for n in chosen if n not in self.unrepeated))
 
     def _select_given(self, address: str, decision: Decision) -> frozenset[str]:
         """Return what an address gets when a decision makes it a recipient.
@@ -124,18 +134,28 @@ class Intent:
         if name in self._list_versions() and not decision.is_repeated:
             later = list(self.sent)[list(self.sent).index(name) :]
             papers = {other for other in papers if PAPERS[other].text is None or other in later}
-        return frozenset({*papers, name})
+        return frozenset(papers) | self.list_equal(name)
+
+    def list_equal(self, name: str) -> set[str]:
+        """Return a paper, and the file of which it is a copy."""
+        return {other for other in self.sent if PAPERS[other] == PAPERS[name]}
 
     def _strike_updates(self, recall: str) -> None:
         """Recall an update and the later ones, together with the additions that they made."""
         later = list(self.sent)[list(self.sent).index(PAPERS[recall].about) :]
         self.recalled = struck = UPDATES.intersection(later)
         for address in self._list_recipients():
-            left = [d for d in self.decisions[address] if d.is_repeated or d.paper not in struck]
+            left: list[Decision] = []
+            for decision in self.decisions[address]:
+                standing = takewhile(lambda d: not d.gives, reversed(left))
+                is_removed = any(d.paper in UPDATES for d in standing)
+                if not is_removed if decision.is_repeated else decision.paper not in struck:
+                    left.append(decision)
             if not (left and left[-1].gives):
                 self.decide(address, Decision(recall, gives=False))
-            elif left[-1].paper in FILES:
-                self.meant[address] |= {n for n in FILES if PAPERS[n] == PAPERS[left[-1].paper]}
+            for decision in takewhile(lambda d: d.gives, reversed(left)):
+                if decision.paper in FILES:  # a removal that is struck has displaced no file
+                    self.meant[address] |= self.list_equal(decision.paper)
 
     def list_standing_withdrawals(self, address: str) -> list[str]:
         """Return the papers that have taken the document from an address since it was given."""

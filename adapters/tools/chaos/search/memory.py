@@ -136,7 +136,7 @@ class MemoryAxis:
     def take_step(self, delivery: Delivery, step: DeliveryEvent, now: datetime) -> None:
         """Let a system fetch, confirm or refuse a delivery."""
         reason = "refused-by-system" if step is DeliveryEvent.REFUSE else None
-        self._process_alone(delivery, MailboxStep(delivery.id, step, reason=reason), now)
+        self._process_alone([delivery.id], MailboxStep(delivery.id, step, reason=reason), now)
 
     def intervene(self, request: ActionRequest, ids: Sequence[UUID], now: datetime) -> bool:
         """Apply an operator's action to deliveries, and return whether it has changed any."""
@@ -157,7 +157,7 @@ class MemoryAxis:
         if is_working:
             self._process([event], now)
         else:
-            self._process_alone(delivery, event, now)
+            self._process_alone([delivery.id], event, now)
 
     def block(self, digest: bytes, now: datetime) -> None:
         """Quarantine the packages that have a certain attachment."""
@@ -171,7 +171,7 @@ class MemoryAxis:
     def expire(self, now: datetime) -> None:
         """End all unfinished deliveries, whose lifetime must have passed."""
         unfinished = [d.id for d in self._deliveries.values() if d.state not in FINAL_STATES]
-        self._process([DeliveryExpiry(unfinished)], now)
+        self._process_alone(unfinished, DeliveryExpiry(unfinished), now)
 
     def run_scheduler(self, now: datetime, *, after_revocation: bool = False) -> bool:
         """Run the scheduler until nothing changes, and return whether it has come to rest."""
@@ -209,11 +209,11 @@ class MemoryAxis:
         self._save(documents)
 
     def _process_alone(
-        self, delivery: Delivery, event: DocumentEvent[object], now: datetime
+        self, ids: Iterable[UUID], event: DocumentEvent[object], now: datetime
     ) -> None:
-        """Process an event for which the services load only one delivery."""
+        """Process an event for which the services load only its own deliveries."""
         documents = DocumentSet(_SEALER)
-        documents.load_deliveries([self._deliveries[delivery.id]])
+        documents.load_deliveries([self._deliveries[key] for key in ids])
         process_event(documents, event, now)
         self._deliveries |= documents.changes.updated
 

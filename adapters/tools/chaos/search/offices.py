@@ -36,6 +36,7 @@ class OfficeEvents(Scene):
         known = [c for c in diary.copies if c._replace(is_stored=False) == new]
         if DeliveryEvent.REFUSE in steps:
             diary.copies = tuple(c for c in diary.copies if c not in known)
+            diary.doubtful |= {(c.office, c.paper) for c in known if c.is_stored}
         elif is_fetched:
             diary.copies = tuple(
                 c._replace(is_stored=True) if c in known else c for c in diary.copies
@@ -58,12 +59,13 @@ class OfficeEvents(Scene):
         )
         diary.seen |= {key}
         diary.asked_back -= {key}
+        if is_stored:
+            diary.relisted -= {key, *((o, new.paper) for o in "ABC" if diary.lead(o) == new.office)}
         if new.paper in WITHDRAWALS:
             had = diary.list_copies(diary.get_successor(new.office))
             diary.asked_back |= {(c.office, c.paper) for c in had if c.paper != new.paper}
-        if new.paper not in FILES and key in diary.said:
-            del diary.said[key]
-            diary.doubtful |= {key}  # its earlier answer may stand
+        if new.paper not in FILES:
+            diary.forget_answer(*key)
         if diary.said.get((new.office, LETTER)) == "02":
             self._return_letter(diary.lead(new.office))
 
@@ -81,6 +83,8 @@ class OfficeEvents(Scene):
             return False
         if code == "02" and diary.is_doubtful(office, LETTER) and "revoke" in diary.acts:
             return False  # its former successor may have registered the letter for it
+        if diary.is_doubtful(office, LETTER) and diary.agreed:
+            return False  # it may have given the letter back
         self._submit_status(office, code, LETTER, LETTER)
         own = [c for c in diary.list_copies(office) if c.office == office and c.paper in FILES]
         if code == "02" and not own and diary.wishes.get(office):
@@ -108,9 +112,15 @@ class OfficeEvents(Scene):
         changes = [p for p in changes if not diary.get_word(office, p)]
         if skips_updates:
             # Only a withdrawal that asks for something is preferred to a replacement.
-            is_asked = any((office, p) in diary.asked_back for p in copies if PAPERS[p].text)
+            last = max(
+                (i for i, p in enumerate(diary.sent) if p in changes and p in WITHDRAWALS),
+                default=0,
+            )
+            texts = [p for p in list(diary.sent)[:last] if p in copies and PAPERS[p].text]
+            is_asked = any((office, p) in diary.asked_back for p in texts)
             is_rival = "replace" in changes and not (is_asked and not diary.is_wanted(office))
             # If it asks for nothing, the answer is taken to be about an update.
+            is_asked &= office == "A" and diary.declined.isdisjoint(changes)
             is_rival |= not is_asked and any("A" not in PAPERS[p].withdraws for p in changes)
             changes = [p for p in changes if "A" in PAPERS[p].withdraws and not is_rival]
         about = next((paper for paper in changes if paper in diary.list_stored(office)), None)
@@ -118,23 +128,38 @@ class OfficeEvents(Scene):
         # A change that the system has refused after an earlier download may be meant as well.
         others = [p for p in diary.sent if diary.has_seen(office, p) and p not in {*FILES, *copies}]
         others = [p for p in others if not diary.get_word(office, p)]
-        if about is None or (names_letter and len(changes + others) > 1):
+        if about is None or (office, about) in diary.relisted:
+            return False  # it answers when it has downloaded the change again
+        if names_letter and len(changes + others) > 1:
             return False
         is_first_text = not any(PAPERS[name].text for name in copies[: copies.index(about)])
-        if about in UPDATES and is_first_text and diary.has_seen(office, "recall revision"):
-            return False  # the update asks for nothing, so its name stands for its recall
+        if (
+            about in UPDATES
+            and is_first_text
+            and any(diary.has_seen(office, p) for p in set(diary.sent) - FILES - {about})
+        ):
+            return (
+                False  # the update asks for nothing, so the answer would count for another change
+            )
         if not self._submit_status(office, code, about, LETTER if names_letter else about):
             return False
         had = copies[: copies.index(about)]
         had += [LETTER] * (diary.is_doubtful(office, LETTER) and diary.has_seen(office, LETTER))
         had = [name for name in had if name in diary.offered["A"] and not PAPERS[name].withdraws]
-        if code == "15" and PAPERS[about].withdraws and any(PAPERS[name].text for name in had):
-            diary.agreed |= {about, *diary.list_standing_withdrawals("A")}  # one answer settles all
+        settled = {about, *diary.list_standing_withdrawals("A")}  # one answer settles all
+        if code == "16" and PAPERS[about].withdraws:
+            diary.declined |= WITHDRAWALS.intersection(diary.sent)
+        elif about in diary.declined:  # its first answer may stand
+            diary.doubtful |= {(office, paper) for paper in copies}
+            return True
+        elif PAPERS[about].withdraws and any(PAPERS[name].text for name in had):
+            diary.agreed |= settled
         later = list(diary.sent)[list(diary.sent).index(about) :]
         earlier = set(copies[: copies.index(about)]) & (FILES.difference(later) | UPDATES)
         if code == "15" and (PAPERS[about].withdraws or about == "recall revision"):
             named = PAPERS[about].withdraws if about in UPDATES else diary.sent[about]
             is_whole = diary.list_addresses(office) <= set(named)
+            is_whole &= office == "A" or about in diary.list_standing_withdrawals("A")
             is_whole &= not (PAPERS[about].text and diary.is_wanted(office))  # it keeps the text
             returned = earlier if is_whole and diary.withdraws(about, office) else set()
             if about == "recall revision":
@@ -142,6 +167,7 @@ class OfficeEvents(Scene):
                     earlier & set(list(diary.sent)[list(diary.sent).index("revise") :]) - FILES
                 )
             diary.doubtful |= {(office, paper) for paper in set(copies) - returned - {about}}
+            diary.doubtful |= {(office, about)} if PAPERS[about].text else set()
             diary.give_back(office, returned, copies.index(about))
         return True
 
@@ -150,7 +176,7 @@ class OfficeEvents(Scene):
         refusal = self._submit(office, f"status {self.now}", inspection, self.now)
         # One answer settles several recalls, so the opposite answer to the next one is refused.
         is_settled = refusal == "status.answered-before" and bool(
-            PAPERS[about].withdraws or (office, about) in self.diary.doubtful
+            PAPERS[about].withdraws or self.diary.is_doubtful(office, about)
         )
         require(
             is_settled or not refusal, "able-to-act", f"status {code} is refused with {refusal}"

@@ -50,6 +50,8 @@ class OperatorEvents(Scene):
         request = ActionRequest(act=action, who="operator", why="search", to=to)
         if not (rows and self.axis.intervene(request, [d.id for d in rows], self.now)):
             return False
+        if action is OperatorAction.GIVE_UP:
+            diary.doubtful |= diary.relisted & {self._describe(rows[0])[:2]}
         if action is OperatorAction.GIVE_UP and rows[0].fetched_at:
             self._forget_downloads([self._describe(rows[0])])
         diary.is_redirected |= is_redirection
@@ -64,6 +66,7 @@ class OperatorEvents(Scene):
     def _forget_downloads(self, ended: Collection[Copy]) -> None:
         """Note that a download ends with its delivery, unless the system has stored it."""
         kept = (copy for copy in self.diary.copies if copy.is_stored or copy not in ended)
+        self.diary.doubtful |= {(c.office, c.paper) for c in ended if not c.is_stored}
         self.diary.copies = tuple(kept)
 
     def change_queue(self, *, is_working: bool) -> bool:
@@ -81,9 +84,8 @@ class OperatorEvents(Scene):
         if name not in self.diary.sent or not self._act(f"block {name}", block):
             return False
         self.diary.blocked |= {PAPERS[name].text or ""}
-        if name != LETTER:  # C may now need an earlier text; the others were sent every one
-            for address in self.diary.list_wanted("C"):
-                self.diary.offer_current(address)
+        for address in self.diary.list_wanted("C"):  # the others were sent every text
+            self.diary.offer_current(address)
         return True
 
     def purge(self, name: str) -> bool:
@@ -130,6 +132,8 @@ class OperatorEvents(Scene):
             return False  # the clerk would have gone on to address A, had it been a recipient
         self.diary.inherited = frozenset()
         diary = self.diary  # what the wrong office has got or answered is not judged afterwards
+        if diary.is_doubtful(diary.successor):
+            diary.doubtful |= {("A", LETTER)}
         wrong = {paper for office, paper in (*diary.seen, *diary.said) if office == diary.successor}
         diary.doubtful |= {(diary.successor, paper) for paper in wrong}
         diary.doubtful |= {

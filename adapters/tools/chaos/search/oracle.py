@@ -60,16 +60,33 @@ def check_download(diary: Diary, copy: Copy) -> None:
 
 
 def check_new_listing(diary: Diary, copy: Copy, ahead: Sequence[str], *, is_asked: bool) -> None:
-    """Check a package that appears in a mailbox, behind the papers ``ahead``.
+    """Check a package that appears in a mailbox, behind the unfetched papers ``ahead``.
 
     ``is_asked`` says that the sender has just repeated a withdrawal.
     """
     since = takewhile(lambda name: name == copy.paper or name not in WITHDRAWALS, reversed(ahead))
+    is_asked |= diary.is_doubtful(diary.lead(copy.office), copy.paper)
     require(is_asked or copy.paper not in since, "once", "a mailbox lists the same file twice")
     if copy._replace(is_stored=True) in diary.copies:
-        is_doubtful = diary.is_doubtful(diary.lead(copy.office), copy.paper)
         is_asked |= (copy.office, copy.paper) in diary.asked_back
-        require(ahead or is_asked or is_doubtful, "once", "an office gets a file that it has")
+        is_asked |= (copy.office, copy.paper) in {(diary.lead(o), p) for o, p in diary.relisted}
+        is_asked |= _may_be_out_of_order(diary, copy)
+        require(ahead or is_asked, "once", "an office gets a file that it has")
+    diary.relisted |= {
+        (o, copy.paper) for o in "ABC" if copy.office in {o, diary.get_successor(o)}
+    } & diary.seen
+
+
+def _may_be_out_of_order(diary: Diary, copy: Copy) -> bool:
+    """Return whether an office got an earlier paper after one, or its predecessor has got one."""
+    earlier = {*takewhile(lambda name: name != copy.paper, diary.sent), "regenerate"}
+    held = [(known.office, known.paper) for known in diary.copies]
+    since = held[held.index((copy.office, copy.paper)) :]
+    return any(
+        paper in earlier - {copy.paper} and (office != copy.office or (office, paper) in since)
+        for office, paper in diary.seen
+        if diary.get_successor(office) == copy.office
+    )
 
 
 def check_document(diary: Diary, version: str, due_month: int | None) -> None:
@@ -96,7 +113,11 @@ def check_office(diary: Diary, office: str, shown: ShownOffice) -> None:
         return
     is_returned = diary.get_word(office, LETTER) == "02" or (
         diary.is_doubtful(office, LETTER)
-        and (diary.recalled or any(r.reception == "returned" for r in shown.recipients))
+        and (
+            diary.recalled
+            or diary.is_reorganised
+            or any(r.reception == "returned" for r in shown.recipients)
+        )
     )
     if not diary.list_copies(office) and LETTER in shown.failed:
         return  # the sender sees that nothing has arrived
@@ -161,10 +182,12 @@ def _list_rivals(
     related = set[str]().union(*(names for names in meant if names & current or not current))
     copies = [c for c in diary.list_copies(office) if c.is_stored and c.paper in stored]
     holders = {copy.office for copy in copies if copy.paper in current}
+    apart = {a for a, names in diary.meant.items() if a not in holders and not names & current}
     return [
         copy.paper
         for copy in copies
         if copy.paper in related or copy.office in holders or not current
+        if not (current and copy.office in apart and copy.paper in diary.meant[copy.office])
     ]
 
 
@@ -172,6 +195,8 @@ def _check_withdrawals(diary: Diary, office: str, shown: ShownOffice) -> None:
     stored, is_wanted = diary.list_stored(office), diary.is_wanted(office)
     has_failed = not WITHDRAWALS.isdisjoint(shown.failed)
     texts = [name for name in stored if PAPERS[name].text and not diary.withdraws(name, office)]
+    if office != "A" and "revoke" in diary.acts:  # it may have got these by mistake
+        texts = [name for name in texts if not diary.is_doubtful(office, name)]
     if texts and not is_wanted and not has_failed:
         is_told = not WITHDRAWALS.isdisjoint(stored)
         require(is_told, "recall-reaches", "a holder does not get the recall")
@@ -197,7 +222,7 @@ def _check_withdrawals(diary: Diary, office: str, shown: ShownOffice) -> None:
     if is_wanted and is_cancelled and not PAPERS[last].text:
         require(not diary.withdraws(last, office), "order", "a cancelled recall comes last")
     if not is_wanted and "16" not in diary.said.values():
-        after = stored[len(stored) - stored[::-1].index(texts[-1]) :]
+        after = stored[len(stored) - stored[::-1].index(texts[-1]) - 1 :]
         is_told = not WITHDRAWALS.isdisjoint(after)
         require(is_told, "order", "a withdrawn text comes after its recall")
 
@@ -221,17 +246,19 @@ def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
             is_told = diary.has_seen(office, paper) or paper in shown.failed
             require(is_told, "able-to-act", "the office is asked, but was never told")
             is_open = (office, paper) not in diary.said or paper in shown.failed
+            is_open |= diary.is_reorganised and diary.is_doubtful(office)
+            # An added office is asked nothing about earlier updates, until it succeeds another.
+            is_open |= office == diary.successor == "C" and "C" not in diary.sent[paper]
             require(is_open, "true-answers", "an answer is lost")
             has_returned = diary.get_word(office, LETTER) == "02" and not diary.has_letter(office)
             has_returned &= (
                 len(diary.list_addresses(office)) == 1
             )  # else it returned one of two copies
+            has_returned &= not (diary.blocked or diary.repeated)  # else a copy may follow
             require(not has_returned, "able-to-act", "the office is asked about what it returned")
         elif outcome in {"agreed", "refused"}:
             # One answer settles several requests to give back the whole document.
-            same = [
-                name for name in diary.sent if PAPERS[name].withdraws and PAPERS[paper].withdraws
-            ]
+            same = WITHDRAWALS if paper in WITHDRAWALS else ()
             words = {diary.get_word(office, name) for name in (paper, *same)}
             code = "15" if outcome == "agreed" else "16"
             is_said = code in words or any(

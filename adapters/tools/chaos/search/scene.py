@@ -59,7 +59,6 @@ class Scene:
         self.is_urgent = False  #: whether the letter is urgent
         self.uses_group = False  #: whether the sender addresses A and B together as a group
         self._delayed: tuple[str, datetime] | None = None  #: a paper that awaits its validation
-        self._inherited: frozenset[str] = frozenset()  #: papers that only a former system has sent
         self._reform: DirectoryChange | None = None
         self._times: tuple[datetime, ...] = ()  #: of the operator's acts
         self._listed: Mapping[tuple[UUID, str], datetime] = {}  #: by delivery and system

@@ -12,6 +12,7 @@ from adapters.tools.chaos.search.papers import (
     LETTER,
     PAPERS,
     UPDATES,
+    WITHDRAWALS,
     inspect_paper,
 )
 from adapters.tools.chaos.search.scene import ImpossibleEventError, Scene
@@ -55,25 +56,62 @@ class SenderEvents(Scene):
     def resend(self, name: str) -> bool:
         """Submit the same file again, which may cancel a recall or renew a withdrawal."""
         diary, paper = self.diary, PAPERS[name]
-        if name not in diary.sent:
+        if name not in diary.sent or self._is_open(name):
             return False
         self._submit_paper(name, self.now)
         if "recall revision" in diary.sent and (name in UPDATES or paper.about != LETTER):
             diary.recalled = None
-        is_new = name in self._inherited and name not in FILES  # a change from another system
+        wanted = {address for address, wish in diary.wishes.items() if wish}
+        is_new = name in diary.unrepeated and name not in FILES  # a change from another system
         if is_new:
             diary.note_inheritance(name)
         for address, wish in diary.wishes.items():
+            last = diary.decisions[address][-1]
             if is_new and address in diary.list_withdrawn(name):
                 diary.decide(address, Decision(name, gives=False))
             elif is_new and address in diary.list_given(name):
                 diary.decide(address, Decision(name, gives=True))
             elif self._renews_withdrawal(name, address) if wish else self._cancels(name, address):
                 diary.decide(address, Decision(name, gives=not wish, is_repeated=True))
+            if diary.decisions[address][-1] is not last and not diary.wishes[address]:
+                diary.forget_answer(diary.lead(address), name)
+                diary.relisted |= diary.seen & {(address, name)}
             if paper.text and name in diary.offered[address]:
                 diary.repeated |= {(address, name)}
-        self._inherited -= {name}
+        diary.note_restored({a for a, wish in diary.wishes.items() if wish} - wanted)
+        diary.unrepeated -= {name}
         return True
+
+    def _is_open(self, name: str) -> bool:
+        """Return whether the diary cannot tell what a resubmission means."""
+        diary = self.diary
+        if PAPERS[name].about != LETTER:
+            return diary.recalled is None
+        for address in (a for a, wish in diary.wishes.items() if PAPERS[name].text and not wish):
+            office = diary.lead(address)
+            # The operator's acts decide which text an added office has been sent.
+            if address not in diary.sent[name] and (
+                diary.blocked or "give up" in diary.acts or diary.recalled is None
+            ):
+                return True
+            # A download counts only while its system can still confirm it.
+            listed = {
+                self._describe(d) for d in self.axis.list_deliveries() if d.state == "fetched"
+            }
+            unsure = {
+                c.paper for c in diary.list_copies(office) if not (c.is_stored or c in listed)
+            }
+            has_returned = diary.get_word(office, LETTER) == "02" and not diary.is_reorganised
+            if name in unsure or (diary.is_doubtful(office) and not has_returned):
+                return True
+            # An agreement counts only if the office had something to give back for this address.
+            has_agreed = any(diary.get_word(office, other) == "15" for other in WITHDRAWALS)
+            has_agreed |= bool(diary.agreed)
+            has_text = any(diary.has_seen(office, other) for other in PAPERS if PAPERS[other].text)
+            is_plain = diary.successor == "A" and not self._cancels(name, address)
+            if has_agreed and has_text and (diary.is_doubtful(office) or not is_plain):
+                return True
+        return False
 
     def _cancels(self, name: str, address: str) -> bool:
         """Return whether a resubmitted text cancels the withdrawals from an address.
@@ -88,8 +126,12 @@ class SenderEvents(Scene):
         if is_removed or not (PAPERS[name].text and name in diary.offered[address]):
             return False
         has_text = any(copy.paper in {name, "replace"} for copy in diary.list_copies(office))
-        if name not in diary.meant[address]:  # an earlier withdrawal has made way for another text
-            withdrawals += [d.paper for d in diary.decisions[address] if not d.gives]
+        # An earlier withdrawal may have made way for another text.
+        if diary.list_equal(name).isdisjoint(diary.meant[address]):
+            later = list(diary.sent)[list(diary.sent).index(name) :]
+            withdrawals += [
+                d.paper for d in diary.decisions[address] if not d.gives and d.paper in later
+            ]
         has_agreed = office == diary.lead("A") and not diary.agreed.isdisjoint(withdrawals)
         return not (has_text or has_agreed)
 
@@ -97,8 +139,13 @@ class SenderEvents(Scene):
         """Return whether a resubmitted withdrawal applies again. It spares a later text."""
         decisions = self.diary.decisions[address]
         own = [index for index, d in enumerate(decisions) if d.paper == name and not d.gives]
-        return bool(own) and not any(
-            d.gives and PAPERS[d.paper].text and not d.is_repeated for d in decisions[own[0] :]
+        is_early = name == next(iter(self.diary.sent))  # it has preceded the letter
+        return (
+            bool(own)
+            and not is_early
+            and not any(
+                d.gives and PAPERS[d.paper].text and not d.is_repeated for d in decisions[own[0] :]
+            )
         )
 
     def repair(self) -> bool:
@@ -116,7 +163,7 @@ class SenderEvents(Scene):
         if not self._act("next system", partial(self._connect, "system-next", "S")):
             return False
         diary = self.diary
-        self._inherited = frozenset(diary.sent)
+        diary.unrepeated = frozenset(diary.sent)
         for address in diary.offered:
             diary.offered[address] = frozenset(n for n in diary.sent if address in diary.sent[n])
         return self.resend(LETTER)
@@ -127,6 +174,8 @@ class SenderEvents(Scene):
         wanted = {address for address, wish in diary.wishes.items() if wish}
         if "replace" in diary.sent or ("redirect" in diary.acts and paper.gives):
             return ""
+        if paper.about in UPDATES and "add A" in diary.sent and diary.repeated:
+            return ""  # without the addition, a resubmission might have overridden a recall
         if paper.to:  # these addressees are fixed, even after a withdrawal
             is_early = name == "take back A again" and "take back A" not in diary.sent
             is_sensible = wanted & set(paper.withdraws) and not wanted & set(paper.gives)

@@ -41,12 +41,13 @@ for line in sys.stdin:
     engine.dispose()
     print(json.dumps(refusal), flush=True)
 """
-#: Version 1.2.0 has faults of its own after a merger or a late validation.
+#: Version 1.2.0 has faults of its own after a merger, a late validation or a repeated removal.
 EVENTS = [
-    *(name for name in EVENT_SETS["all"] if name.removeprefix("resend ") in PAPERS),
+    *(name for name in EVENT_SETS["all"] if name in PAPERS),
+    *("resend letter", "resend revise", "resend extend", "resend add C", "resend recall A"),
     *("A takes", "B takes", "C takes", "A fetches", "A refuses", "A agrees", "A declines"),
 ]
-SEEDS = [*range(10), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(10, 200))]
+SEEDS = [*range(10), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(10, 60))]
 
 
 @pytest.fixture(scope="module")

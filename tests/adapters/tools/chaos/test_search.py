@@ -4,6 +4,7 @@ import ast
 import json
 import random
 from dataclasses import replace
+from datetime import timedelta
 from pathlib import Path
 
 import coverage
@@ -27,6 +28,7 @@ from axis.delivery.rules import intent, mailbox, outcomes, wishes
 from cli import axis as axis_command
 from tests.adapters.tools.chaos.moved_sender import check_story
 from tests.adapters.tools.chaos.stored_axis import StoredAxis
+from tests.delivery.rules import test_examples
 
 
 def split(text):
@@ -122,34 +124,16 @@ def test_every_operation_that_changes_deliveries_has_an_event(monkeypatch):
     assert used == listed
 
 
-#: Small parts of the search, which reach the planner's branches sooner than the whole search does.
-PARTS = (
-    ("recall A, add A, resend letter, A takes, A agrees", 4),
-    ("revise, recall all, regenerate, purge revise, resend letter, block revise", 4),
-    ("revise urgently, park, A takes, A refuses, resend letter", 4),
-    ("delay revise, delay remove A, recall all, merge A into B, A takes", 2),
-    ("A fetches, new vendor, recall A, A takes, A agrees", 5),
-    ("regenerate, park, A takes, A returns", 4),
-    ("replace, give up, A fetches, resend from next system", 4),
-    ("remove A, recall all, regenerate", 3),
-    ("recall all, merge A into B, resend letter", 3),
-    ("A takes, remove A, add A", 3),
-    ("A fetches, revise urgently", 2),
-    ("letter after recall, park", 2),
-    ("revise, A refuses, A fetches, park, resend letter", 5),
-    ("extend, A refuses, merge A into B, regenerate", 5),
-)
-#: The shortest known history of the search's events that reaches the last branch.
-LONG = "B takes, A refuses, add C, A takes, merge A into B, A refuses, A returns, resend letter"
-
-
 def test_the_checked_histories_reach_every_branch_of_the_rules(tmp_path, province):
     files = [module.__file__ for module in (intent, mailbox, outcomes, wishes)]
+    histories = Path(__file__).with_name("covering_histories.txt").read_text("utf-8").splitlines()
     measured = coverage.Coverage(data_file=None, config_file=False, branch=True, include=files)
     with measured.collect():
-        for names, depth in PARTS:
-            assert explore_histories(split(names), depth).counterexamples == []
-        assert replay_history(split(LONG)) is None
+        for line in histories[1:]:
+            assert replay_history(split(line)) is None, line
+        for name, example in vars(test_examples).items():
+            if name.startswith("test_"):
+                example()
         check_story(province, "file move update file fetch")  # only the link delays a file
     measured.json_report(outfile=str(tmp_path / "report.json"))
     reports = json.loads((tmp_path / "report.json").read_text())["files"].values()
@@ -339,6 +323,19 @@ def test_a_former_system_sees_only_what_it_has_fetched_until_the_scheduler_runs(
     assert listed == [["fetched"]] * 2
 
 
+def test_a_change_follows_its_document_when_a_division_gets_another_rule(engine):
+    history = History(StoredAxis(engine))
+    assert all(map(history.apply, split("split A, revise")))
+    history.now += timedelta(minutes=5)
+    assert history.revoke()
+    history._reform = None
+    assert history.reform("BC")
+    history.axis.now = history.now + timedelta(seconds=1)
+    history.axis.scheduler.run_round()
+    assert history.axis.list_mailbox("system-c", history.now) == []
+    assert len(history.axis.list_mailbox("system-b", history.now)) == 2
+
+
 # --- histories that once went wrong ---
 
 
@@ -366,6 +363,13 @@ def test_a_former_system_sees_only_what_it_has_fetched_until_the_scheduler_runs(
         "recall A, resend letter, rewrite, resend recall A",
         "extend, redirect, A takes, A returns",
         "recall A, A fetches, resend letter, park",
+        "A fetches, new vendor, take back A, reissue",
+        "delay recall A, replace, merge A into B, resend letter, revoke",
+        "correct for A, take back A, reissue, take back A again, resend letter, resend letter",
+        "regenerate, queue fails, A takes, merge A into B, remove A, revoke, A registers",
+        "revise, recall A, add A, resend revise, recall revision",
+        "A takes, remove A, A takes, add A, A agrees, revise without A",
+        "A takes, revise, recall revision, remove A, merge A into B, regenerate, recall A, revoke",
         "A fetches, recall A, new vendor, A takes, A agrees",
         "correct for A, B takes, merge A into B, correct without date, revoke",
         "redirect, C takes, A returns, replace, resend letter",
