@@ -161,6 +161,8 @@ class OfficePlan:
         if need or carrier.state not in UNDELIVERED_STATES:
             return False
         package = documents.packages[delivery.package_id]
+        if package.id not in self.statements and not self.rows.is_paper(package.id):
+            return False  # it withdraws a replacement, and belongs to the plan of that document
         is_foreign = (
             package.business_type == BusinessType.REPLACE or package.id in documents.shared_changes
         )

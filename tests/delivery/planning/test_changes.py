@@ -456,3 +456,13 @@ def test_the_recall_of_another_update_does_not_restore_a_removed_office(exchange
     exchange.send(update("A B", number=94))
     exchange.send(recall("A B", of="doc-94", number=95))
     assert exchange.states(original) == {"A": "routed", "B": "recalled"}
+
+
+def test_the_plan_of_a_replaced_document_leaves_the_recall_of_its_replacement_alone(exchange):
+    exchange.deliver(document())
+    exchange.deliver(replacement())
+    change = exchange.send(recall(of="doc-93"))
+    before = exchange.get(change)
+    exchange.send(update())
+    assert exchange.get(change).last_entry == before.last_entry
+    assert exchange.states(change) == {"A": "routed"}

@@ -1,5 +1,6 @@
 """The rules hold for statements that the search's sender never makes."""
 
+from dataclasses import replace
 from datetime import date, timedelta
 from uuid import UUID
 
@@ -95,3 +96,26 @@ def test_a_recall_that_the_national_axis_lists_separately_is_not_sent_from_here(
     share = Share("A", "A", intent.wishes["A"])
     (need,) = plan_mailbox(intent.papers, "a", [share], [build_attempt(0, 0)])
     assert (need.item, need.is_due) == (UUID(int=1), False)
+
+
+def test_a_removal_stands_if_only_the_recall_of_another_update_addresses_the_office():
+    note = Paper(has_text=False, due_on=None)
+    removal, later = say(UPDATE, 1, to="A", takes="B"), say(UPDATE, 2, 3, to="AB")
+    first = say(RECALL, 8, 2, to="A", takes="A", recalled_update=UUID(int=1))
+    second = say(RECALL, 9, 4, to="AB", takes="AB", recalled_update=UUID(int=2))
+    intent = read([TEXT, note, note], say(FILE, 0, to="AB"), removal, first, later, second)
+    assert (intent.wishes["B"].is_wanted, intent.wishes["B"].papers) == (False, set())
+
+
+def test_a_holder_does_not_get_a_replacement_that_has_been_recalled():
+    intent = read([TEXT], say(FILE, 0, to="A"), say(StatementKind.REPLACE, 1, to="A"))
+    stopped = replace(build_attempt(UUID(int=1), 1), fate=Fate.STOPPED, is_final=True)
+    share = Share("A", "A", intent.wishes["A"])
+    needs = plan_mailbox(intent.papers, "a", [share], [build_attempt(0, 0), stopped])
+    assert [need.item for need in needs] == [0]
+
+
+def test_a_recall_from_a_substitute_does_not_go_to_the_addressee():
+    recall = say(RECALL, 1, to="C", takes="C", stands_for={"A": "C"})
+    intent = read([TEXT], say(FILE, 0, to="A"), recall)
+    assert plan_mailbox(intent.papers, "a", [Share("A", "A", intent.wishes["A"])], []) == []
