@@ -501,6 +501,8 @@ class DocumentReader:
             is_reported = delivery.status_code not in {None, REFUSED_STATUS}
             is_reported &= not documents.may_have_only_update(delivery)
             is_kept = delivery.held_reason == SUPERSEDED_CAUSE  # a repetition became needless
+            answers = (request.outcome for request in documents.list_withdrawals(delivery))
+            is_kept |= ChangeOutcome.REFUSED in answers  # or the office has declined to return it
             is_kept &= documents.keeps_former_copy(delivery)
             if delivery.state is DeliveryState.CONFIRMED or is_reported or is_kept:
                 return ReceptionState.RECEIVED, delivery

@@ -32,7 +32,7 @@ from axis.delivery.model.status_rules import (
     may_have_document,
 )
 from axis.delivery.model.values import Delivery, Package
-from axis.delivery.transport.causes import LINK_CAUSES, LinkCause
+from axis.delivery.transport.causes import LINK_CAUSES, VXP_LINK_DOOR, LinkCause
 from axis.delivery.transport.lanes import PriorityLane
 from axis.delivery.transport.states import ENDED_STATES, FINAL_STATES, OPEN_STATES, DeliveryState
 from axis.ledger.entry import EntrySealer, SealedLedgerEntry
@@ -262,17 +262,19 @@ class DocumentSet:
         return is_later and self.get_address(delivery).added_by is not None
 
     def may_have_only_update(self, delivery: Delivery) -> bool:
-        """Return whether an office's status may be about the update that added it, and no more.
+        """Return whether an office's status may be about another package, and no more.
 
-        The national axis may pass the original on only to the offices that it names.
+        The national axis may pass the original on only to the offices that it names. An office can
+        also have got the original without this axis, before its sender moved here.
         """
         is_listed = delivery.confirmed_at or delivery.held_reason == LinkCause.FAILURE_REPORTED
         is_doubtful = delivery.held_reason in LINK_CAUSES and not is_listed
-        return (
-            is_doubtful
-            and self.is_added_copy(delivery)
-            and self.get_address(delivery).added_by != delivery.package_id
-        )
+        if not is_doubtful or self.get_address(delivery).added_by == delivery.package_id:
+            return False
+        package, owner = self.packages[delivery.package_id], self.get_owner(delivery.package_id)
+        first = self.packages[owner.package_ids[0]] if owner else package
+        is_foreign = is_update(first) or first.door == VXP_LINK_DOOR != package.door
+        return self.is_added_copy(delivery) or (is_update(package) and is_foreign)
 
     def put_address(self, document: Document, office_id: str, address: RecipientAddress) -> None:
         """Add an address to a recipient, or replace the one with the same code."""

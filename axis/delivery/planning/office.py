@@ -24,6 +24,7 @@ from axis.delivery.rules.mailbox import Attempt, Need, plan_mailbox
 from axis.delivery.rules.wishes import Change, Item
 from axis.delivery.transport.causes import (
     LINK_CAUSES,
+    QUARANTINED_CAUSE,
     SUPERSEDED_CAUSE,
     UNKNOWN_RECEPTION_CAUSE,
     VXP_LINK_DOOR,
@@ -36,7 +37,7 @@ from axis.delivery.transport.states import (
     DeliveryState,
 )
 from axis.delivery.transport.transitions import TIMESTAMP_STEP
-from axis.delivery.versions import QUEUED_STATES
+from axis.delivery.versions import QUEUED_STATES, STALLED_STATES
 from axis.envelope.values import BusinessType
 from axis.ledger.events import RECEIVER_ADDED, RECEIVER_HOLDER
 
@@ -44,6 +45,7 @@ from axis.ledger.events import RECEIVER_ADDED, RECEIVER_HOLDER
 REORDERED_REASON: Final = "reordered"
 #: Its reason for a package that an office gets again because it has been asked to give it back.
 GIVEN_AGAIN_REASON: Final = "given-again"
+_INTERRUPTED_STATES: Final = STALLED_STATES | {DeliveryState.UNDELIVERABLE}
 
 
 class OfficePlan:
@@ -200,6 +202,7 @@ class OfficePlan:
             if need.item not in wishes[need.code].settled and self._is_missing(need):
                 self._start(need)
         self._combine()
+        self._prevent_late_confirmations()
 
     def _follow_moved_papers(self) -> None:
         """Take changes along with their document. The scheduler leaves them where that was."""
@@ -306,6 +309,22 @@ class OfficePlan:
                 for other in map(documents.get_delivery, (d.id for d in others)):
                     if other.carried_by == delivery.id:
                         documents.changes.update(replace(other, carried_by=carrier.id))
+
+    def _prevent_late_confirmations(self) -> None:
+        """Require a new fetch of a paused or cancelled package that an earlier one now follows."""
+        documents = self.documents
+        for code in self.codes:
+            entered: list[datetime] = []
+            for delivery in map(documents.get_carrier, self.rows.list_papers(code)):
+                at = delivery.fetched_at
+                # The list of offices with a harmful file, and the links, need the time of a fetch.
+                is_exempt = delivery.held_reason in {QUARANTINED_CAUSE, *LINK_CAUSES}
+                is_late = at is not None and at < max(entered, default=at)
+                if delivery.state in {*OPEN_STATES, DeliveryState.CONFIRMED}:
+                    entered.append(delivery.routed_at)
+                elif delivery.state in _INTERRUPTED_STATES and is_late and not is_exempt:
+                    documents.put_former_fetch(delivery, at)
+                    documents.changes.update(replace(delivery, fetched_at=None))
 
     def sort_mailbox(self) -> list[Delivery]:
         """Give the open deliveries lanes and times by which a mailbox lists them in order.

@@ -126,10 +126,11 @@ def _find_notice(
         documents, key = office.documents, notice.delivery_id
         for other in documents.list_deliveries([documents.packages[change.statement.package_id]]):
             if other.redirect_of == key:  # a substitute has a later position than its source
-                notice, key = (
-                    replace(notice, office_id=other.office_id, entered_at=other.routed_at),
-                    other.id,
+                fate = Fate.STOPPED if other.state is DeliveryState.RECALLED else notice.fate
+                notice = replace(
+                    notice, office_id=other.office_id, entered_at=other.routed_at, fate=fate
                 )
+                key = other.id
     return notice
 
 

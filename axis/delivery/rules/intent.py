@@ -180,7 +180,7 @@ class Intent:
             standing = standing - set(filter(self._has_text, map(self.get_item, updates)))
         own = set() if statement.package_id in statement.omits else {index}
         brought = select_current(papers, standing | own)
-        if is_added and papers[index].has_text and not (wish.given or is_relayed):
+        if is_added and papers[index].has_text and not (wish.given or statement.is_forwarded):
             # The attachments may only supplement the text that the other recipients have.
             earlier = select_current(papers, standing - {index})
             dated = find_last_dated(papers, earlier) if papers[index].due_on else None

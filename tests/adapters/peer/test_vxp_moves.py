@@ -557,7 +557,7 @@ async def test_a_move_keeps_a_status_and_the_recall_that_awaits_an_answer(scene)
     await scene.settle()
     state = await read_recipient(scene.province, sent, H14)
     assert (state["status_code"], state["requests"][0]["outcome"]) == ("03", "pending")
-    assert scene.collect() == {"1": 1, "99": 1}
+    assert scene.collect() == {"99": 1}  # it has reported the letter, which is recalled
 
 
 @pytest.mark.slow

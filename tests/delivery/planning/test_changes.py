@@ -7,6 +7,7 @@ from datetime import timedelta
 
 import pytest
 
+from axis.delivery.document_state import derive_document_state
 from axis.delivery.model.document import RecipientAddress
 from axis.delivery.model.ids import derive_delivery_id
 from axis.delivery.transport.lanes import PriorityLane
@@ -466,3 +467,12 @@ def test_the_plan_of_a_replaced_document_leaves_the_recall_of_its_replacement_al
     exchange.send(update())
     assert exchange.get(change).last_entry == before.last_entry
     assert exchange.states(change) == {"A": "routed"}
+
+
+def test_an_office_that_has_declined_a_recall_still_has_the_letter_when_it_is_added_again(exchange):
+    original = exchange.deliver(document())
+    exchange.deliver(recall())
+    exchange.send(status("16"))
+    exchange.send(update(add="A"))
+    (recipient,) = derive_document_state(exchange.load(), exchange.owner(original)).recipients
+    assert (exchange.states(original), recipient.reception) == ({"A": "routed"}, "received")

@@ -142,6 +142,7 @@ class OperatorEvents(Scene):
             if office == diary.successor
             for name in (paper, LETTER)
         }
+        diary.relisted |= diary.seen & {("A", paper) for paper in wrong}
         diary.agreed -= {paper for paper in wrong if ("A", paper) not in diary.said}
         if diary.said.get((diary.successor, LETTER)) == "02":
             del diary.said[diary.successor, LETTER]

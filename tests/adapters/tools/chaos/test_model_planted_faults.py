@@ -14,9 +14,8 @@ from adapters.tools.chaos.model.permutations import ExplorationResult, explore_s
 from adapters.tools.chaos.model.scenarios import SCENARIOS
 from axis.delivery.admission import admit, routes
 from axis.delivery.matching import references, statuses
-from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.status_rules import StatusEffect
-from axis.delivery.planning import recording
+from axis.delivery.planning import office, recording, resubmission
 from axis.delivery.rules import intent
 from axis.delivery.tasks import derivation as tasks
 from axis.delivery.transport import states
@@ -54,26 +53,27 @@ def a_recall_from_one_office_takes_the_document_from_all(patch):
 
 
 def _skip_in_resubmission(patch, is_skipped):
-    real = DocumentSet.is_missing
-    patch.setattr(
-        DocumentSet, "is_missing", lambda self, d: real(self, d) and not is_skipped(self, d)
-    )
+    real = resubmission.retry_failures
+
+    def retry_failures(documents, deliveries, at):
+        real(documents, [d for d in deliveries if not is_skipped(d)], at)
+
+    patch.setattr(resubmission, "retry_failures", retry_failures)
 
 
 @planted("second sending", DeliveryInvariant.ARRIVAL)
 def a_resubmission_skips_an_office_whose_system_refused(patch):
-    _skip_in_resubmission(patch, lambda _, delivery: delivery.state is DeliveryState.REFUSED)
+    _skip_in_resubmission(patch, lambda delivery: delivery.state is DeliveryState.REFUSED)
 
 
 @planted("returned", DeliveryInvariant.ARRIVAL)
 def a_resubmission_skips_an_office_that_reported_02(patch):
-    _skip_in_resubmission(patch, lambda _, delivery: delivery.status_code == "02")
+    _skip_in_resubmission(patch, lambda delivery: delivery.status_code == "02")
 
 
 @planted("returned", DeliveryInvariant.RECALL_STOPS)
 def a_resubmission_reaches_an_office_that_answered_15(patch):
-    patch.setattr(DocumentSet, "has_agreed_to_return", lambda *_: False)
-    patch.setattr(DocumentSet, "has_agreed_to_recall", lambda *_: False)
+    patch.setattr(resubmission, "_has_agreed", lambda *_: False)
 
 
 @planted("statuses", DeliveryInvariant.TRUE_ANSWERS)
@@ -176,8 +176,8 @@ def a_package_that_is_too_large_stops_the_way_back(patch):
 
 
 @planted("update", DeliveryInvariant.ARRIVAL)
-def every_former_recipient_counts_as_having_the_document(patch):
-    patch.setattr(DocumentSet, "may_reach_office", lambda _self, _delivery: True)
+def an_office_that_is_added_again_gets_nothing(patch):
+    patch.setattr(office.OfficePlan, "_start", lambda *_: None)
 
 
 @planted("late confirmation", DeliveryInvariant.ABLE_TO_ACT)

@@ -143,8 +143,10 @@ class _PackageAtOffice:
         if shown and self._may_fail(has_copy=bool(copies)):
             is_endless = shown.startswith(("parked", "routed", "fetched (national-unknown"))
             return SETTLED_PROMISE if is_endless else None
-        if is_missing:
-            return ARRIVAL_PROMISE
+        if is_missing:  # without a sent list, the axis can only refrain from confirming it
+            is_open = not shown and self._report.states.get(self._place) == "fetched"
+            is_blind = nation.behaviour.sent_list != "guide" and not copies
+            return None if is_open and is_blind else ARRIVAL_PROMISE
         is_unreported = nation.behaviour.sent_list != "guide" and shown == "fetched (national-axis)"
         return None if is_unreported else SETTLED_PROMISE
 
