@@ -414,6 +414,12 @@ class DocumentReader:
             if not any(map(documents.has_fetched, versions[: versions.index(delivery)]))
             or not is_update(self._get_package(delivery))
         ]
+        refusals += [  # the status may have named a withdrawn version with the same DocumentId
+            (at, delivery)
+            for delivery in former
+            if (at := documents.refused_at.get(delivery.id)) and at > versions[-1].routed_at
+            if not status_code
+        ]
         refused_at, refusal = max(refusals, key=itemgetter(0), default=(None, None))
         current = [
             delivery

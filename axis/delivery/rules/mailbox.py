@@ -239,7 +239,9 @@ class _Mailbox:
         is_named = share.code in change.statement.to or share.wish.is_wanted
         if any(a.is_final for a in sent) or (share.wish.is_wanted is None and not sent):
             return False  # the replacement was recalled, or the address has only got a note
-        if share.code in due or any(is_named or a.may_be_held or a.is_firm for a in sent):
+        if share.code in due or (share.wish.is_wanted and share.source in change.statement.to):
+            return True
+        if any(is_named or a.may_be_held or a.is_firm for a in sent):
             return True
         copies = [a for a in self._list_own(share.code) if change.concerns(a.item)]
         held = [a for a in copies if a.may_be_held and a.fate in {Fate.RECEIVED, *WAITING_FATES}]

@@ -373,6 +373,8 @@ def test_a_change_follows_its_document_when_a_division_gets_another_rule(engine)
         "A fetches, recall A, new vendor, A takes, A agrees",
         "correct for A, B takes, merge A into B, correct without date, revoke",
         "redirect, C takes, A returns, replace, resend letter",
+        "redirect, A takes, A returns, replace",
+        "recall A, A takes, resend letter, split A, A takes, resend recall A, A takes, revoke",
     ],
 )
 def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):
