@@ -46,6 +46,7 @@ class DeliveryChanges:
     #: by document and the statement's key
     statements: dict[tuple[UUID, tuple[UUID, int]], Statement] = field(default_factory=dict)
     restored: set[UUID] = field(default_factory=set)  #: purged packages that are stored again
+    revision: int = field(default=0, compare=False)  #: counts the updates, for caches
 
     def get_current(self, delivery: Delivery) -> Delivery:
         """Return a delivery with the changes that have been collected so far."""
@@ -54,6 +55,7 @@ class DeliveryChanges:
     def update(self, delivery: Delivery, entry: SealedLedgerEntry | None = None) -> None:
         """Replace a delivery that the caller has locked."""
         self.updated[delivery.id] = delivery
+        self.revision += 1
         if entry is not None:
             self.entries.append(entry)
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Collection, Iterator
 from datetime import datetime
 from typing import Final
@@ -14,7 +13,7 @@ from axis.delivery.model.status_rules import (
     ChangeOutcome,
     may_have_document,
 )
-from axis.delivery.model.values import Delivery
+from axis.delivery.model.values import Delivery, Package
 from axis.delivery.planning.history import DocumentRows, has_left_with_document
 from axis.delivery.rules.mailbox import WAITING_FATES, Attempt, Fate
 from axis.delivery.transport.causes import (
@@ -36,6 +35,7 @@ _FATES: Final = {
     DeliveryState.RECALLED: Fate.STOPPED,
 }
 _STOPPED_FATES: Final = frozenset({Fate.STOPPED, Fate.SUPERSEDED})
+_RETURNABLE_FATES: Final = frozenset(Fate) - WAITING_FATES - _STOPPED_FATES
 
 
 class AttemptReader:
@@ -49,14 +49,13 @@ class AttemptReader:
 
     def list_attempts(self, codes: Collection[str]) -> list[Attempt]:
         """Return the current and the former attempts for some addresses."""
-        served: dict[UUID, set[str]] = defaultdict(set)
+        served: dict[UUID, tuple[Delivery, set[str]]] = {}
         for code in codes:
-            for delivery in self._rows.list_deliveries(code):
-                served[self._documents.get_carrier(delivery).id].add(code)
-        current = [
-            self._describe(self._documents.get_delivery(k), own) for k, own in served.items()
-        ]
-        return [*current, *(attempt for code in codes for attempt in self._list_former(code))]
+            for carrier in map(self._documents.get_carrier, self._rows.list_deliveries(code)):
+                served.setdefault(carrier.id, (carrier, set()))[1].add(code)
+        current = [self._describe(carrier, own) for carrier, own in served.values()]
+        former = (attempt for code in codes for attempt in self._list_former(code))
+        return [*current, *former]
 
     def _describe(self, delivery: Delivery, codes: Collection[str]) -> Attempt:
         documents, fate = self._documents, _FATES[delivery.state]
@@ -67,19 +66,20 @@ class AttemptReader:
             delivery.state, delivery.status_code, fetched=is_fetched, cause=delivery.held_reason
         )
         package = documents.packages[delivery.package_id]
-        has_text = self._rows.is_paper(package.id) and documents.has_content(package)
+        item = self._rows.intent.get_item(package.id)
+        has_text = isinstance(item, int) and documents.has_content(package)
         is_returned = documents.is_returned(delivery)
         if delivery.status_code == REFUSED_STATUS or (
             is_returned and has_text and fate is Fate.RECEIVED
         ):
             fate = Fate.FAILED
-        elif fate not in {*WAITING_FATES, *_STOPPED_FATES} and documents.is_given_back(delivery):
+        elif fate in _RETURNABLE_FATES and documents.is_given_back(delivery):
             fate = Fate.GIVEN_BACK
         elif fate is Fate.QUEUED and documents.will_be_quarantined(delivery):
             fate = Fate.STALLED
         return Attempt(
             delivery_id=delivery.id,
-            item=self._rows.intent.get_item(delivery.package_id),
+            item=item,
             has_text=has_text,
             codes=codes,
             office_id=delivery.office_id,
@@ -94,23 +94,22 @@ class AttemptReader:
                 for request in documents.list_requests_about(delivery)
             ),
             is_retried=delivery.id in documents.retried,
-            is_final=self._has_ended_elsewhere(delivery, fate),
+            is_final=self._has_ended_elsewhere(delivery, package, fate),
             # The national axis gives a package to every office that it names.
             is_firm=package.id in documents.shared_changes
             or package.door == VXP_LINK_DOOR
             or delivery.held_reason in LINK_CAUSES,
         )
 
-    def _has_ended_elsewhere(self, delivery: Delivery, fate: Fate) -> bool:
+    def _has_ended_elsewhere(self, delivery: Delivery, package: Package, fate: Fate) -> bool:
         """Return whether a peer has stopped a delivery, or the plan of another document."""
         if fate in _STOPPED_FATES and self._directory.is_peer(delivery.system_id):
             return delivery.routed_at >= (self._decided_at or delivery.routed_at)
-        if self._rows.is_paper(delivery.package_id):
+        if package.business_type != BusinessType.REPLACE:
+            return False
+        if self._rows.is_paper(package.id):
             return has_left_with_document(self._documents, delivery)
-        package = self._documents.packages[delivery.package_id]
-        return package.business_type == BusinessType.REPLACE and self._documents.is_withdrawn(
-            delivery
-        )
+        return self._documents.is_withdrawn(delivery)
 
     def is_in_doubt(self, delivery: Delivery) -> bool:
         """Return whether a delivery shows no fetch, but a restore may have lost one."""

@@ -108,12 +108,14 @@ class DocumentRows:
         #: the papers in order, and then the changes that are not papers
         self.packages = [*self.papers, *(p for p in related.values() if not self.is_paper(p.id))]
         self._ids: dict[str, list[UUID]] = defaultdict(list)
+        self._current: dict[str, tuple[int, Sequence[Delivery]]] = {}  #: a cache, by address
         for delivery in documents.list_deliveries(self.packages):
             self.add(delivery)
 
     def add(self, delivery: Delivery) -> None:
         """Note a further delivery."""
         self._ids[delivery.address].append(delivery.id)
+        self._current.pop(delivery.address, None)
 
     def is_paper(self, package_id: UUID) -> bool:
         """Return whether a package is a file or an update of the document."""
@@ -123,9 +125,13 @@ class DocumentRows:
         """Return the addresses that have deliveries."""
         return [code for code, ids in self._ids.items() if ids]
 
-    def list_deliveries(self, code: str) -> list[Delivery]:
+    def list_deliveries(self, code: str) -> Sequence[Delivery]:
         """Return the deliveries to an address, in the order of their packages."""
-        return [self.documents.get_delivery(key) for key in self._ids[code]]
+        known, revision = self._current.get(code), self.documents.changes.revision
+        if known is None or known[0] != revision:
+            known = revision, list(map(self.documents.get_delivery, self._ids[code]))
+            self._current[code] = known
+        return known[1]
 
     def list_papers(self, code: str) -> list[Delivery]:
         """Return an address's deliveries of files and updates."""

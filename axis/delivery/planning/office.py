@@ -66,6 +66,7 @@ class OfficePlan:
         self.shares = [share for code in codes for share in rows.list_shares(code)]
         self.stopped: set[UUID] = set()
         self._needs: dict[tuple[Item, str], Need] = {}
+        self._attempts: tuple[list[Delivery], list[Attempt]] = [], []  #: a cache, with its source
         # If the clock was set back, a new attempt must still enter the mailbox after the others.
         left = (d.routed_at for d in self.list_deliveries() if d.state not in UNDELIVERED_STATES)
         self._earliest = max(left, default=datetime.min.replace(tzinfo=now.tzinfo)) + TIMESTAMP_STEP
@@ -77,7 +78,9 @@ class OfficePlan:
 
     def read_attempts(self) -> list[Attempt]:
         """Return the attempts for the office's addresses, as they are now."""
-        return self._reader.list_attempts(self.codes)
+        if (deliveries := self.list_deliveries()) != self._attempts[0]:
+            self._attempts = deliveries, self._reader.list_attempts(self.codes)
+        return self._attempts[1]
 
     def needs_paper(self, delivery: Delivery) -> bool:
         """Return whether the office should have the file or update of a delivery."""
@@ -189,20 +192,20 @@ class OfficePlan:
             is_new = documents.is_queued_now(delivery) or documents.has_moved(delivery)
             if is_new and self._is_waiting(delivery) and delivery.routed_at < self._earliest:
                 documents.changes.update(replace(delivery, routed_at=self._earliest))
-        _, surplus = self.compare()
+        missing, surplus = self.compare()
         for delivery in sorted(surplus, key=lambda item: item.carried_by is None):
             self._stop(delivery)
         if any(len(self.codes) > 1 or d.fetched_at for d in surplus):
-            self.compare()  # they no longer have a place in the order
+            missing, _ = self.compare()  # they no longer have a place in the order
         wishes = self.rows.intent.wishes
         # A carrier that starts again takes its addresses along, so it comes first.
-        for need in sorted(
-            self._needs.values(), key=lambda n: all(d.carried_by for d in self.list_own(n))
-        ):
+        needs = self._needs.values() if missing or len(self.codes) > 1 else ()
+        for need in sorted(needs, key=lambda n: all(d.carried_by for d in self.list_own(n))):
             if need.item not in wishes[need.code].settled and self._is_missing(need):
                 self._start(need)
-        self._combine()
-        self._prevent_late_confirmations()
+        if len(self.codes) > 1 or len(self.rows.papers) > 1:
+            self._combine()
+            self._prevent_late_confirmations()
 
     def _follow_moved_papers(self) -> None:
         """Take changes along with their document. The scheduler leaves them where that was."""

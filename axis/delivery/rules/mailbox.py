@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from enum import Enum, auto
+from enum import StrEnum, auto
 from typing import Final, NamedTuple
 from uuid import UUID
 
@@ -21,7 +21,7 @@ _NEVER: Final = datetime.min.replace(tzinfo=UTC)
 SOON: Final = datetime.max.replace(tzinfo=UTC)  #: the time of an item that is about to be queued
 
 
-class Fate(Enum):
+class Fate(StrEnum):
     """What has become of an attempt."""
 
     QUEUED = auto()
