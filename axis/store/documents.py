@@ -18,6 +18,7 @@ from axis.delivery.model.document import (
     RecipientAddress,
     is_change,
     is_recall,
+    is_replacement,
     is_update,
 )
 from axis.delivery.model.document_set import DocumentSet
@@ -25,7 +26,6 @@ from axis.delivery.model.ids import derive_delivery_id
 from axis.delivery.model.status_rules import REFUSED_STATUS, SENDER_STATUSES
 from axis.delivery.model.values import Delivery
 from axis.delivery.transport.states import DeliveryState
-from axis.envelope.values import BusinessType
 from axis.store.attachments import filter_quarantined_packages
 from axis.store.bulk import InsertBatch, build_upsert, insert_batches, insert_rows, prefer_indexes
 from axis.store.deliveries import row_to_delivery
@@ -124,7 +124,7 @@ def load_document_set(
     replacements = {
         key
         for key, package in documents.packages.items()
-        if package.business_type == BusinessType.REPLACE and key not in ids
+        if is_replacement(package) and key not in ids
     }
     if is_event and replacements:
         load_document_set(connection, documents, {*ids, *replacements}, scope)
@@ -307,8 +307,8 @@ def load_history(connection: sa.Connection, documents: DocumentSet) -> None:
     documents.purged |= filter_purged_packages(connection, package_ids)
     documents.quarantined |= filter_quarantined_packages(connection, package_ids)
     load_refusal_times(connection, documents, package_ids)
-    if recalls := [key for key in package_ids if is_recall(documents.packages[key])]:
-        query = sa.select(c.package_id).where(c.package_id.in_(recalls)).group_by(c.package_id)
+    if changes := [k for k, p in documents.packages.items() if is_recall(p) or is_replacement(p)]:
+        query = sa.select(c.package_id).where(c.package_id.in_(changes)).group_by(c.package_id)
         documents.shared_changes.update(connection.scalars(query.having(sa.func.count() > 1)))
 
 

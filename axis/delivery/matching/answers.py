@@ -169,10 +169,13 @@ def apply_answer(
     is_agreed = answer.status_code == StatusCode.CHANGE_AGREED
     outcome = ChangeOutcome.AGREED if is_agreed else ChangeOutcome.REFUSED
     by_change: dict[bytes, list[ChangeRequestRecord]] = defaultdict(list)
-    for other in documents.iter_requests():
-        if _is_pending(other) and (
-            other.office_id in offices or other.office_id == request.office_id
-        ):
+    owner = documents.get_owner(request.target_package_id)
+    is_about_change = answer.document_id == documents.packages[request.package_id].document_id
+    for other in filter(_is_pending, documents.iter_requests()):
+        # An answer that names one of the replaced documents says nothing about the others.
+        is_apart = other.kind is ChangeKind.REPLACE and not is_about_change
+        is_apart &= documents.get_owner(other.target_package_id) is not owner
+        if not is_apart and (other.office_id in offices or other.office_id == request.office_id):
             by_change[documents.packages[other.package_id].digest].append(other)
     others = by_change.pop(documents.packages[request.package_id].digest, [])
     answered = {r.delivery_id for r in others if r.kind in STOPPING_CHANGE_KINDS}
@@ -180,9 +183,8 @@ def apply_answer(
         recalls = [
             r for r in requests if r.kind in STOPPING_CHANGE_KINDS and r.delivery_id in answered
         ]
-        document = documents.get_owner(request.target_package_id)
         asked = {
-            r.delivery_id for r in requests if documents.get_owner(r.target_package_id) is document
+            r.delivery_id for r in requests if documents.get_owner(r.target_package_id) is owner
         }
         if asked == answered or (is_agreed and asked < answered):
             others = [*others, *recalls]

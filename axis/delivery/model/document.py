@@ -256,6 +256,11 @@ def is_update(package: Package) -> bool:
     return package.business_type == BusinessType.UPDATE
 
 
+def is_replacement(package: Package) -> bool:
+    """Return whether a package replaces documents."""
+    return package.business_type == BusinessType.REPLACE
+
+
 def is_change(package: Package) -> bool:
     """Return whether a package recalls, updates or replaces a document."""
     return bool(package.business_type)

@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
+from axis.delivery.model.document import is_replacement
 from axis.delivery.model.status_rules import (
     REFUSED_STATUS,
     ChangeKind,
@@ -23,7 +24,6 @@ from axis.delivery.transport.causes import (
     VXP_LINK_DOOR,
 )
 from axis.delivery.transport.states import ABANDONED_STATES, UNDELIVERED_STATES, DeliveryState
-from axis.envelope.values import BusinessType
 
 _FATES: Final = {
     **dict.fromkeys((DeliveryState.ROUTED, DeliveryState.OFFERED), Fate.QUEUED),
@@ -93,6 +93,7 @@ class AttemptReader:
                 (request.kind, request.outcome) == (ChangeKind.REPLACE, ChangeOutcome.AGREED)
                 for request in documents.list_requests_about(delivery)
             ),
+            is_overtaken=is_replacement(package) and self._is_overtaken(delivery),
             is_retried=delivery.id in documents.retried,
             is_final=self._has_ended_elsewhere(delivery, package, fate),
             # The national axis gives a package to every office that it names.
@@ -101,11 +102,26 @@ class AttemptReader:
             or delivery.held_reason in LINK_CAUSES,
         )
 
+    def _is_overtaken(self, delivery: Delivery) -> bool:
+        """Return whether an office has got what replaces a replacement, directly or in a chain."""
+        documents, at = self._documents, self._documents.packages[delivery.package_id].decided_at
+        later = (
+            documents.find_delivery_to(request.package_id, delivery.address)
+            for request in documents.list_requests_about(delivery)
+            if request.kind is ChangeKind.REPLACE and request.package_id in documents.packages
+            if documents.packages[request.package_id].decided_at > at
+        )
+        return any(
+            _FATES[documents.get_carrier(other).state] is Fate.RECEIVED or self._is_overtaken(other)
+            for other in filter(None, later)
+            if not (documents.is_withdrawn(other) or documents.is_returned(other))
+        )
+
     def _has_ended_elsewhere(self, delivery: Delivery, package: Package, fate: Fate) -> bool:
         """Return whether a peer has stopped a delivery, or the plan of another document."""
         if fate in _STOPPED_FATES and self._directory.is_peer(delivery.system_id):
             return delivery.routed_at >= (self._decided_at or delivery.routed_at)
-        if package.business_type != BusinessType.REPLACE:
+        if not is_replacement(package):
             return False
         if self._rows.is_paper(package.id):
             return has_left_with_document(self._documents, delivery)

@@ -115,9 +115,12 @@ def _describe_update(
         is_remote &= delivery.system_id not in submission.vxp_links
         if is_remote and delivery.address in takes and documents.is_returned(delivery):
             to.add(delivery.address)
-    if admission.unnamed:
+    # A group still stands for the members that have got the document through it.
+    named = set(admission.envelope.addresses) - takes
+    members = (a.code for a in document.index_addresses().values() if a.group in named)
+    if others := {*members, *(route.address for route in admission.unnamed)} - statement.to:
         wishes = read_intent(documents, document).wishes
-        to |= {r.address for r in admission.unnamed if wishes[r.address].is_wanted} - takes
+        to |= {code for code in others if wishes[code].is_wanted} - takes
     return structs.replace(
         statement,
         to=statement.to | to,

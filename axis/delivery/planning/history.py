@@ -9,7 +9,7 @@ from uuid import UUID
 
 from msgspec import structs
 
-from axis.delivery.model.document import Document, get_due_date, is_recall
+from axis.delivery.model.document import Document, get_due_date, is_recall, is_replacement
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.statements import Statement, StatementKind
 from axis.delivery.model.values import Delivery, Package
@@ -19,7 +19,6 @@ from axis.delivery.rules.mailbox import Share
 from axis.delivery.rules.wishes import Paper, Wish
 from axis.delivery.transport.causes import SUPERSEDED_CAUSE
 from axis.delivery.transport.states import DeliveryState
-from axis.envelope.values import BusinessType
 
 
 def read_intent(documents: DocumentSet, document: Document) -> Intent:
@@ -82,9 +81,9 @@ def _complete(documents: DocumentSet, document: Document, statement: Statement) 
 
 def has_left_with_document(documents: DocumentSet, delivery: Delivery) -> bool:
     """Return whether a replacement was stopped only because the document that it followed was."""
-    is_replacement = documents.packages[delivery.package_id].business_type == BusinessType.REPLACE
+    package = documents.packages[delivery.package_id]
     is_stopped = delivery.state is DeliveryState.RECALLED
-    return is_replacement and is_stopped and not documents.list_requests_about(delivery)
+    return is_replacement(package) and is_stopped and not documents.list_requests_about(delivery)
 
 
 def _narrow(statement: Statement, codes: frozenset[str]) -> Statement:
@@ -139,16 +138,20 @@ class DocumentRows:
 
     def list_shares(self, code: str) -> list[Share]:
         """Return the wishes that an address serves: its own, and those redirected to it."""
-        own = self.list_papers(code)
+        own, wish = self.list_papers(code), self.intent.wishes[code]
         is_redirected = any(
             self._is_redirected(d) and d.id not in self.documents.retried for d in own[:1]
         )
-        shares = [Share(code, code, self.intent.wishes[code], is_redirected=is_redirected)]
+        shares = [Share(code, code, wish, is_redirected=is_redirected)]
         for source in sorted(self._list_sources(code, {code})):
-            moved = (self.intent.indexes[d.package_id] for d in own if d.redirect_of)
-            first = min(moved, default=len(self.intent.papers))
+            moved = [d for d in own if d.redirect_of]
+            indexes = (self.intent.indexes[d.package_id] for d in moved)
+            first = min(indexes, default=len(self.intent.papers))
             stayed = (d for d in self.list_papers(source) if not self._is_redirected(d))
             skipped = {i for d in stayed if (i := self.intent.indexes[d.package_id]) < first}
+            since = max((d.routed_at for d in moved), default=None)
+            if skipped and since and any(change.statement.at > since for change in wish.standing):
+                continue  # the withdrawal has taken the redirected updates, and left the source
             shares.append(Share(code, source, self.intent.wishes[source], skipped, is_redirected))
         return shares
 
@@ -160,8 +163,9 @@ class DocumentRows:
         return max(wishes, key=lambda wish: (bool(wish.is_wanted), wish.is_wanted is not None))
 
     def index_substitutes(self, codes: Iterable[str]) -> dict[str, str]:
-        """Return the addresses that an operator has redirected to one of some others."""
-        return {source: code for code in codes for source in self._list_sources(code, {code})}
+        """Return the addresses whose document an operator has redirected to one of some others."""
+        shares = (s for code in codes if code in self._sources for s in self.list_shares(code)[1:])
+        return {share.source: share.code for share in shares if not share.skipped}
 
     def _is_redirected(self, delivery: Delivery) -> bool:
         return self.documents.get_carrier(delivery).state is DeliveryState.REDIRECTED

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
+from axis.delivery.model.document import is_replacement
 from axis.delivery.model.status_rules import REFUSED_STATUS, may_have_document
 from axis.delivery.model.values import Delivery
 from axis.delivery.planning.attempts import AttemptReader
@@ -38,7 +39,6 @@ from axis.delivery.transport.states import (
 )
 from axis.delivery.transport.transitions import TIMESTAMP_STEP
 from axis.delivery.versions import QUEUED_STATES, STALLED_STATES
-from axis.envelope.values import BusinessType
 from axis.ledger.events import RECEIVER_ADDED, RECEIVER_HOLDER
 
 #: The ledger's reason for a delivery that is queued again to keep the order of versions.
@@ -163,14 +163,10 @@ class OfficePlan:
     def _is_surplus(self, delivery: Delivery) -> bool:
         documents, need = self.documents, self._find_need(delivery)
         carrier = documents.get_carrier(delivery)
-        if need or carrier.state not in UNDELIVERED_STATES:
+        if need or carrier.state not in UNDELIVERED_STATES or not self._is_own(delivery):
             return False
         package = documents.packages[delivery.package_id]
-        if package.id not in self.statements and not self.rows.is_paper(package.id):
-            return False  # it withdraws a replacement, and belongs to the plan of that document
-        is_foreign = (
-            package.business_type == BusinessType.REPLACE or package.id in documents.shared_changes
-        )
+        is_foreign = is_replacement(package) or package.id in documents.shared_changes
         if is_foreign and not self.rows.is_paper(package.id):
             # Another document may need it, unless it has only followed this one.
             is_own = package.id not in documents.shared_changes and self.is_asked(package.id)
@@ -338,7 +334,11 @@ class OfficePlan:
         places: dict[Item, int] = {}
         for item, _ in self._needs:
             places.setdefault(item, len(places))
-        waiting = [d for d in self.list_deliveries() if d.state in OPEN_STATES]
+        waiting = [d for d in self.list_deliveries() if d.state in OPEN_STATES and self._is_own(d)]
+        for delivery in waiting:  # even a replacement that asks the office nothing comes last
+            if is_replacement(documents.packages[delivery.package_id]):
+                item = self._get_item(delivery)
+                places.setdefault(item, len(places) if isinstance(item, UUID) else -1)
         waiting.sort(key=lambda d: (places.get(self._get_item(d), -1), d.routed_at))
         previous: Delivery | None = None
         for index, delivery in enumerate(waiting):
@@ -354,10 +354,8 @@ class OfficePlan:
             if lane is delivery.lane and delivery.routed_at >= earliest:
                 continue
             previous = replace(delivery, lane=lane, routed_at=max(self.now, earliest))
-            is_replacement = (
-                documents.packages[delivery.package_id].business_type == BusinessType.REPLACE
-            )
-            if is_replacement or not documents.is_queued_now(delivery):
+            is_shared = is_replacement(documents.packages[delivery.package_id])
+            if is_shared or not documents.is_queued_now(delivery):
                 moved.append(delivery)
             if documents.is_queued_now(delivery):  # nobody has seen it in the mailbox yet
                 documents.changes.update(previous)
@@ -371,6 +369,10 @@ class OfficePlan:
 
     def _get_item(self, delivery: Delivery) -> Item:
         return self.rows.intent.get_item(delivery.package_id)
+
+    def _is_own(self, delivery: Delivery) -> bool:
+        """Return whether it is about this document. A replacement's withdrawal is not."""
+        return delivery.package_id in self.statements or self.rows.is_paper(delivery.package_id)
 
     def _find_need(self, delivery: Delivery) -> Need | None:
         return self._needs.get((self._get_item(delivery), delivery.address))

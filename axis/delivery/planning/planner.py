@@ -14,7 +14,7 @@ from itertools import groupby
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.model.document import Document
+from axis.delivery.model.document import Document, is_replacement
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.statements import Statement, StatementKind
 from axis.delivery.model.status_rules import REFUSED_STATUS
@@ -32,7 +32,12 @@ from axis.delivery.transport.causes import CONTENT_DELETED_CAUSE, EARLIER_VERSIO
 from axis.delivery.transport.quarantine import can_quarantine, quarantine_delivery
 from axis.delivery.transport.rerouting import MISDELIVERED_REASON
 from axis.delivery.transport.routing import NO_ROUTING_FACTS, route_delivery, to_delivery_route
-from axis.delivery.transport.states import OPEN_STATES, DeliveryEvent, DeliveryState
+from axis.delivery.transport.states import (
+    OPEN_STATES,
+    UNDELIVERED_STATES,
+    DeliveryEvent,
+    DeliveryState,
+)
 from axis.delivery.transport.transitions import TIMESTAMP_STEP
 from axis.delivery.versions import QUEUED_STATES, STALLED_STATES, filter_blocked_updates
 
@@ -65,8 +70,10 @@ def plan_deliveries(documents: DocumentSet, now: datetime) -> None:
 
 
 def _run_pass(documents: DocumentSet, touched: list[Delivery], now: datetime) -> list[Delivery]:
-    """Plan once, and return the deliveries whose new place in a mailbox calls for another pass."""
+    """Plan once, and return the deliveries whose new place or state calls for another pass."""
     offices: list[OfficePlan] = []
+    replacements = (p for p in documents.packages.values() if is_replacement(p))
+    waiting = [d for d in documents.list_deliveries(replacements) if d.state in UNDELIVERED_STATES]
     planned = (d for d in documents.documents.values() if not is_recall_document(documents, d))
     all_rows = [DocumentRows(documents, document) for document in planned]
     # Mailboxes sort by time, so each document gets one of its own.
@@ -87,7 +94,8 @@ def _run_pass(documents: DocumentSet, touched: list[Delivery], now: datetime) ->
         write_addresses(rows, [code for office in own for code in office.codes])
     documents.concerned.clear()
     documents.retried.clear()
-    return moved
+    ended = [documents.get_delivery(delivery.id) for delivery in waiting]
+    return moved + [delivery for delivery in ended if delivery.state not in UNDELIVERED_STATES]
 
 
 def is_planning_needed(documents: DocumentSet) -> bool:
@@ -133,7 +141,8 @@ def list_office_plans(
             deliveries = documents.list_deliveries(rows.packages)
             offices.update(d.office_id for d in deliveries if d.address in concerned)
             concerned.update(d.address for d in deliveries if d.office_id in offices)
-            concerned.update(d.address for d in deliveries if d.redirect_of)
+            moved = (d for d in deliveries if d.redirect_of or d.state is DeliveryState.REDIRECTED)
+            concerned.update(delivery.address for delivery in moved)
     if not concerned:
         return []
     router, reader = DocumentRouter(rows, now), AttemptReader(rows)

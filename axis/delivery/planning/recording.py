@@ -62,7 +62,10 @@ def _find_meant_addresses(
     named = statement.takes | statement.lists
     if statement.kind is StatementKind.UPDATE and not statement.is_repeated:
         named |= statement.to | statement.adds
-    others = [address for address in addresses if address.code not in named]
+    exact = statement.takes | statement.adds  # only these outweigh the removal of their group
+    others = [
+        a for a in addresses if a.code not in (exact if a.group in statement.takes else named)
+    ]
     if not (named and others) or statement.number:  # a resubmission names nobody else
         return {}
     # A removal outweighs the rest, so it comes last.

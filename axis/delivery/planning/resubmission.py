@@ -222,7 +222,8 @@ def _record(
         and not documents.find_delivery_to(package.id, route.address)
     ]
     is_text = documents.has_content(package) and package.id in document.package_ids
-    gifts = [*added, *(route for route in new if is_text and route.address not in known)]
+    joined = (r for r in new if r.address not in known or wishes[r.address].is_wanted is None)
+    gifts = [*added, *(joined if is_text else ())]
     takes = first.takes if _is_renewal(documents, resent) else frozenset()
     if first.is_recall:
         codes = set(first.to if takes else ())

@@ -56,6 +56,7 @@ class Attempt:
     may_be_held: bool  #: the office may have fetched it, and has not returned it with status 02
     is_returned: bool = False  #: the office has returned its document with status 02
     is_replaced: bool = False  #: the office has agreed to a replacement of it
+    is_overtaken: bool = False  #: it is a replacement, and the office has one that replaces it
     is_former: bool = False  #: its delivery has been started again since
     is_retried: bool = False  #: the sender has just asked for another attempt
     is_final: bool = False  #: a peer or another document's plan has stopped it
@@ -297,7 +298,7 @@ class _Mailbox:
             or (attempt.office_id, attempt.system_id) == (waiting.office_id, waiting.system_id)
             for item in items
             for attempt in self._list_visible(item, code)
-            if self._is_kept(attempt, code)
+            if self._is_kept(attempt, code) or (attempt.is_overtaken and item in self._places)
         )
 
     def _has_ended(self, item: Item, code: str, after: datetime) -> bool:

@@ -476,3 +476,12 @@ def test_an_office_that_has_declined_a_recall_still_has_the_letter_when_it_is_ad
     exchange.send(update(add="A"))
     (recipient,) = derive_document_state(exchange.load(), exchange.owner(original)).recipients
     assert (exchange.states(original), recipient.reception) == ({"A": "routed"}, "received")
+
+
+def test_a_recall_from_the_substitute_for_an_update_leaves_the_letter_of_the_source(exchange):
+    original = exchange.send(document("A C", attachments=(FILE,)))
+    change = exchange.send(update("A", attachments=(FILE,)))
+    exchange.redirect(change, "A", "C")
+    exchange.send(recall("C"))
+    assert exchange.states(original) == {"A": "routed", "C": "recalled"}
+    assert exchange.states(change) == {"A": "redirected", "C": "recalled"}

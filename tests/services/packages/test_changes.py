@@ -364,6 +364,22 @@ async def test_a_replacement_asks_and_the_story_shows_the_whole_family(
     assert f"change request sent to {H41}: replacement" in lines
 
 
+async def test_a_replacement_of_two_letters_outlasts_the_recall_of_one(axis: Installation) -> None:
+    first, second = document(1, to=(H41,)), document(2, to=(H41,))
+    replaced = tuple(
+        ReplacementInfo(document_id=DocumentId(d.document_id)) for d in (first, second)
+    )
+    both = replace(
+        document(3, to=(H14,)),
+        business=BusinessInfo(doc_type=BusinessType.REPLACE, replacements=replaced),
+    )
+    async with axis.running():
+        sent = [await send(axis, package) for package in (first, second, both)]
+        await send(axis, change(BusinessType.RECALL, first))
+    assert states(axis, sent[0]) == {H41: "recalled"}
+    assert states(axis, sent[2]) == {H41: "routed", H14: "routed"}
+
+
 async def test_an_answer_that_nobody_asked_for_is_refused(
     axis_on_postgresql: Installation,
 ) -> None:
