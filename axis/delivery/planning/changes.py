@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from datetime import datetime
 
 from msgspec import structs
@@ -46,7 +47,8 @@ def record_change(
     known = {document.id: document.index_addresses() for document in changed}
     for document in filter(None, (documents.find_same_document(own), *changed)):
         prepare_document(documents, document)
-    owner = link_change(documents, own, changed)
+    removed_names = list_receivers(admission.envelope, ReceiverType.REMOVED)
+    owner = link_change(documents, own, changed, removed_names)
     if owner.id not in known and not is_recall(package):  # a replacement is a document too
         to = frozenset(route.address for route in admission.routes)
         record_statement(documents, owner, structs.replace(start_statement(package, now), to=to))
@@ -115,12 +117,10 @@ def _describe_update(
         is_remote &= delivery.system_id not in submission.vxp_links
         if is_remote and delivery.address in takes and documents.is_returned(delivery):
             to.add(delivery.address)
-    # A group still stands for the members that have got the document through it.
-    named = set(admission.envelope.addresses) - takes
-    members = (a.code for a in document.index_addresses().values() if a.group in named)
-    if others := {*members, *(route.address for route in admission.unnamed)} - statement.to:
+    to |= _list_holders(documents, document, set(admission.envelope.addresses) - takes) - takes
+    if admission.unnamed:
         wishes = read_intent(documents, document).wishes
-        to |= {code for code in others if wishes[code].is_wanted} - takes
+        to |= {r.address for r in admission.unnamed if wishes[r.address].is_wanted} - takes
     return structs.replace(
         statement,
         to=statement.to | to,
@@ -129,6 +129,19 @@ def _describe_update(
         relayed=frozenset(r.address for r in (*admission.routes, *admission.added) if r.to_peer),
         omits=list_cancelled(documents, document),
     )
+
+
+def _list_holders(documents: DocumentSet, document: Document, groups: Collection[str]) -> set[str]:
+    """Return the addresses that have a document, or will get it, as members of some groups."""
+    members = {a.code for a in document.index_addresses().values() if a.group in groups}
+    sent = documents.list_deliveries(documents.list_packages(document)) if members else ()
+    return {
+        delivery.address
+        for delivery in sent
+        if delivery.address in members
+        and documents.has_content(documents.packages[delivery.package_id])
+        if not documents.is_missing(delivery)
+    }
 
 
 def expect_listed(

@@ -168,8 +168,10 @@ class OfficePlan:
         package = documents.packages[delivery.package_id]
         is_foreign = is_replacement(package) or package.id in documents.shared_changes
         if is_foreign and not self.rows.is_paper(package.id):
-            # Another document may need it, unless it has only followed this one.
-            is_own = package.id not in documents.shared_changes and self.is_asked(package.id)
+            # Another document may need it, unless it has only followed this one to this address.
+            wishes = (share.wish for share in self.shares if share.code == delivery.address)
+            is_own = any(wish.find_change(package.id) for wish in wishes)
+            is_own &= package.id not in documents.shared_changes
             return is_own and not (delivery.carried_by or delivery.redirect_of)
         if is_foreign and self.rows.find_wish(delivery.address).is_wanted is None:
             return False  # the plan of the replaced document has just started it

@@ -24,13 +24,19 @@ def place_document(documents: DocumentSet, new: Document) -> Document:
     return document
 
 
-def add_part(documents: DocumentSet, document: Document, new: Document) -> None:
-    """Make the package that would start the document ``new`` a part of another one."""
+def add_part(
+    documents: DocumentSet, document: Document, new: Document, removed: Collection[str] = ()
+) -> None:
+    """Make the package that would start the document ``new`` a part of another one.
+
+    A known address does not become a member of a group that this package lists as ``removed``.
+    """
     documents.link(document, new.id, is_part=True)
     known = document.index_addresses()
     for office_id, recipient in new.recipients.items():
         for address in recipient.addresses:
-            _add_address(documents, document, office_id, known.get(address.code), address)
+            if not (address.code in known and address.group in removed):
+                _add_address(documents, document, office_id, known.get(address.code), address)
 
 
 def add_addresses(
@@ -63,7 +69,12 @@ def _add_address(
         documents.put_address(document, office_id, address)
 
 
-def link_change(documents: DocumentSet, own: Document, targets: Collection[Document]) -> Document:
+def link_change(
+    documents: DocumentSet,
+    own: Document,
+    targets: Collection[Document],
+    removed: Collection[str] = (),
+) -> Document:
     """Link a change to its targets, and return the document that it becomes part of.
 
     An update is part of the document that it updates. A recall or replacement is a document of its
@@ -74,7 +85,7 @@ def link_change(documents: DocumentSet, own: Document, targets: Collection[Docum
     if owner is None:
         owner = place_document(documents, own)
     else:
-        add_part(documents, owner, own)
+        add_part(documents, owner, own, removed)
     for target in targets:
         documents.link(target, package.id, is_part=False)
     return owner

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.delivery.builders import FILE, build_group, document, recall, replacement, update
+from tests.delivery.builders import FILE, build_group, document, recall, replacement, status, update
 
 
 def test_an_update_to_a_group_reaches_a_former_member_that_has_the_letter(exchange):
@@ -27,6 +27,29 @@ def test_the_removal_of_a_group_applies_whomever_the_update_addresses(exchange, 
     original = exchange.send(document("all C"))
     exchange.send(update(to, remove="all"))
     assert exchange.states(original) == {"A": "recalled", "B": "recalled", "C": "routed"}
+
+
+@pytest.mark.parametrize("members", ["A B", "B"])
+def test_the_removal_of_a_group_spares_an_office_that_the_letter_has_named(exchange, members):
+    exchange.groups = build_group(members)
+    original = exchange.send(document("all A"))
+    exchange.groups = build_group("A B")
+    exchange.send(update("all", remove="all"))
+    assert exchange.states(original) == {"A": "routed", "B": "recalled"}
+
+
+def test_an_update_to_a_group_reaches_a_former_member_that_has_declined_a_recall(exchange):
+    exchange.deliver(document("all"))
+    exchange.deliver(recall("A"))
+    exchange.send(status("16"))
+    exchange.groups = build_group("B")
+    assert exchange.states(exchange.send(update("all"))) == {"A": "routed", "B": "routed"}
+
+
+def test_an_update_to_a_group_skips_a_former_member_that_has_never_got_the_letter(exchange):
+    exchange.advance(exchange.send(document("all")), "A", "expire")
+    exchange.groups = build_group("B")
+    assert exchange.states(exchange.send(update("all"))) == {"B": "routed"}
 
 
 def test_a_member_that_is_added_by_name_outlasts_the_removal_of_its_group(exchange):

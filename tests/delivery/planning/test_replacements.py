@@ -32,6 +32,17 @@ def test_the_recall_of_a_replacement_leaves_the_letter_in_its_place(exchange):
     assert exchange.get(original).routed_at == before.routed_at
 
 
+def test_a_replacement_stays_with_the_successor_that_it_addresses(exchange):
+    exchange.send(document())
+    exchange.reorganise(closed={"A": "B"})
+    change = exchange.send(replacement("B"))
+    assert exchange.states(change) == {"B": "routed"}
+    exchange.send(recall("A"))
+    assert exchange.states(change) == {"B": "routed"}
+    exchange.reorganise()
+    assert exchange.states(change) == {"B": "routed"}
+
+
 def test_an_answer_that_names_one_replaced_letter_leaves_the_other_open(exchange):
     first, second = exchange.deliver(document()), exchange.deliver(document(number=2))
     change = exchange.deliver(replacement(of=BOTH))
