@@ -143,13 +143,15 @@ class DocumentRows:
             self._is_redirected(d) and d.id not in self.documents.retried for d in own[:1]
         )
         shares = [Share(code, code, wish, is_redirected=is_redirected)]
+        if code not in self._sources:
+            return shares
+        moved = [d for d in own if d.redirect_of]
+        indexes = (self.intent.indexes[d.package_id] for d in moved)
+        first = min(indexes, default=len(self.intent.papers))
+        since = max((d.routed_at for d in moved), default=None)
         for source in sorted(self._list_sources(code, {code})):
-            moved = [d for d in own if d.redirect_of]
-            indexes = (self.intent.indexes[d.package_id] for d in moved)
-            first = min(indexes, default=len(self.intent.papers))
             stayed = (d for d in self.list_papers(source) if not self._is_redirected(d))
             skipped = {i for d in stayed if (i := self.intent.indexes[d.package_id]) < first}
-            since = max((d.routed_at for d in moved), default=None)
             if skipped and since and any(change.statement.at > since for change in wish.standing):
                 continue  # the withdrawal has taken the redirected updates, and left the source
             shares.append(Share(code, source, self.intent.wishes[source], skipped, is_redirected))

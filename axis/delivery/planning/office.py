@@ -338,9 +338,9 @@ class OfficePlan:
             places.setdefault(item, len(places))
         waiting = [d for d in self.list_deliveries() if d.state in OPEN_STATES and self._is_own(d)]
         for delivery in waiting:  # even a replacement that asks the office nothing comes last
-            if is_replacement(documents.packages[delivery.package_id]):
-                item = self._get_item(delivery)
-                places.setdefault(item, len(places) if isinstance(item, UUID) else -1)
+            key = delivery.package_id
+            if is_replacement(documents.packages[key]) and not self.rows.is_paper(key):
+                places.setdefault(key, len(places))
         waiting.sort(key=lambda d: (places.get(self._get_item(d), -1), d.routed_at))
         previous: Delivery | None = None
         for index, delivery in enumerate(waiting):
