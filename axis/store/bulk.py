@@ -213,13 +213,14 @@ def build_upsert(connection: sa.Connection, table: sa.Table) -> Any:
 
 def upsert_rows(connection: sa.Connection, table: sa.Table, rows: Sequence[dict[str, Any]]) -> None:
     """Insert rows, or replace those with the same keys."""
+    if not rows:
+        return
     new = build_upsert(connection, table)
     keys = [column.name for column in table.primary_key]
     changes = {
         name: new.excluded[name] for name in (c.name for c in table.columns) if name not in keys
     }
-    if rows:
-        connection.execute(new.on_conflict_do_update(index_elements=keys, set_=changes), rows)
+    connection.execute(new.on_conflict_do_update(index_elements=keys, set_=changes), rows)
 
 
 def is_postgresql(connection: sa.Connection) -> bool:

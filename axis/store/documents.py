@@ -27,7 +27,13 @@ from axis.delivery.model.status_rules import REFUSED_STATUS, SENDER_STATUSES
 from axis.delivery.model.values import Delivery
 from axis.delivery.transport.states import DeliveryState
 from axis.store.attachments import filter_quarantined_packages
-from axis.store.bulk import InsertBatch, build_upsert, insert_batches, insert_rows, prefer_indexes
+from axis.store.bulk import (
+    InsertBatch,
+    insert_batches,
+    insert_rows,
+    prefer_indexes,
+    upsert_rows,
+)
 from axis.store.deliveries import row_to_delivery
 from axis.store.ledger import find_attachment_digests
 from axis.store.packages import find_packages
@@ -365,12 +371,4 @@ def _save_recipients(
         else:
             key = (c.document_id == document_id, c.office_id == recipient.office_id)
             connection.execute(sa.delete(RECIPIENT).where(*key))
-    if rows:
-        insert = build_upsert(connection, RECIPIENT)
-        connection.execute(
-            insert.on_conflict_do_update(
-                index_elements=[c.document_id, c.office_id],
-                set_={"addresses": insert.excluded.addresses},
-            ),
-            rows,
-        )
+    upsert_rows(connection, RECIPIENT, rows)

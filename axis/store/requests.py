@@ -14,7 +14,7 @@ from axis.delivery.model.status_rules import (
     ChangeOutcome,
     ChangeRequestRecord,
 )
-from axis.store.bulk import build_upsert
+from axis.store.bulk import upsert_rows
 from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 
@@ -23,14 +23,7 @@ def save_change_requests(
     connection: sa.Connection, requests: Collection[ChangeRequestRecord]
 ) -> None:
     """Insert change requests, or overwrite them if they were answered or made again."""
-    if not requests:
-        return
-    insert, c = build_upsert(connection, CHANGE_REQUEST), CHANGE_REQUEST.c
-    values = {column.name: insert.excluded[column.name] for column in c if not column.primary_key}
-    connection.execute(
-        insert.on_conflict_do_update(index_elements=[c.package_id, c.delivery_id], set_=values),
-        [_request_to_row(request) for request in requests],
-    )
+    upsert_rows(connection, CHANGE_REQUEST, [_request_to_row(request) for request in requests])
 
 
 def list_change_requests(

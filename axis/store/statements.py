@@ -55,8 +55,7 @@ def save_statements(
         }
         for key, statement in statements.items()
     ]
-    if rows:
-        upsert_rows(connection, STATEMENT, rows)
+    upsert_rows(connection, STATEMENT, rows)
 
 
 def _find_only_address(statement: Statement) -> str | None:
