@@ -16,6 +16,7 @@ class Decision(NamedTuple):
     paper: str
     gives: bool
     is_repeated: bool = False  #: the paper was submitted again
+    took: frozenset[str] = frozenset()  #: the papers that a withdrawal has taken away
 
 
 @dataclass
@@ -99,6 +100,8 @@ class Intent:
         if decision.gives and not self.wishes.get(address):
             self.meant[address] = self._select_given(address, decision)
             self.offer_current(address)
+        elif not decision.gives and self.wishes.get(address):
+            decision = decision._replace(took=self.meant[address])
         self.decisions[address] = (*self.decisions.get(address, ()), decision)
 
     def note_restored(self, addresses: Collection[str]) -> None:
@@ -153,9 +156,10 @@ class Intent:
                     left.append(decision)
             if not (left and left[-1].gives):
                 self.decide(address, Decision(recall, gives=False))
-            for decision in takewhile(lambda d: d.gives, reversed(left)):
-                if decision.paper in FILES:  # a removal that is struck has displaced no file
-                    self.meant[address] |= self.list_equal(decision.paper)
+            for decision in reversed(self.decisions[address]):
+                if not decision.gives and (decision in left or decision.paper == recall):
+                    break
+                self.meant[address] |= decision.took  # a removal that is struck has taken nothing
 
     def list_standing_withdrawals(self, address: str) -> list[str]:
         """Return the papers that have taken the document from an address since it was given."""

@@ -54,6 +54,9 @@ class OperatorEvents(Scene):
             diary.doubtful |= diary.relisted & {self._describe(rows[0])[:2]}
         if action is OperatorAction.GIVE_UP and rows[0].fetched_at:
             self._forget_downloads([self._describe(rows[0])])
+        if action is OperatorAction.RELEASE:  # it takes a paused download to the successor
+            paused = (self._describe(d) for d in rows if d.fetched_at)
+            self._forget_downloads([c for c in paused if diary.lead(c.office) != c.office])
         diary.is_redirected |= is_redirection
         name = action.value.replace("-", " ")
         if action in {OperatorAction.REDIRECT, OperatorAction.GIVE_UP} and name not in diary.acts:
