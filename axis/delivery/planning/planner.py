@@ -25,6 +25,7 @@ from axis.delivery.planning.conversion import is_recall_document, list_missing_s
 from axis.delivery.planning.deliveries import add_delivery, apply_step, restart_delivery
 from axis.delivery.planning.history import DocumentRows
 from axis.delivery.planning.office import OfficePlan
+from axis.delivery.planning.recording import lift_omissions
 from axis.delivery.planning.requests import write_answers, write_requests
 from axis.delivery.planning.revocations import void_revoked_facts
 from axis.delivery.planning.routes import DocumentRouter
@@ -64,7 +65,10 @@ def plan_deliveries(documents: DocumentSet, now: datetime) -> None:
     _retry_unplanned(documents, now)
     touched = list(_list_touched(documents))
     for _ in range(_MAX_PASSES):  # pragma: no branch
-        if not (touched := _run_pass(documents, touched, now)):
+        touched = _run_pass(documents, touched, now)
+        if not documents.is_partial:
+            lift_omissions(documents)
+        if not (touched or documents.concerned):
             break
     documents.mark_planned()
 

@@ -18,6 +18,7 @@ from axis.delivery.model.statements import Statement, StatementKind
 from axis.delivery.planning.conversion import list_missing_statements
 from axis.delivery.planning.history import DocumentRows
 from axis.delivery.planning.routes import DocumentRouter
+from axis.delivery.transport.states import UNDELIVERED_STATES
 from axis.directory.inheritance import find_written_office
 
 
@@ -78,6 +79,17 @@ def _find_meant_addresses(
         if code := address.group if address.group in named else next(filter(None, codes), None):
             found[address.code] = code
     return found
+
+
+def lift_omissions(documents: DocumentSet) -> None:
+    """Let a cancelled package count again, also for added offices, once it is delivered again."""
+    for document in documents.documents.values():
+        for statement in document.statements:
+            omitted = (documents.packages[k] for k in statement.omits if k in documents.packages)
+            queued = filter(documents.is_queued_now, documents.list_deliveries(omitted))
+            if revived := {d.package_id for d in queued if d.state in UNDELIVERED_STATES}:
+                amended = structs.replace(statement, omits=statement.omits - revived)
+                documents.put_statement(document, amended)
 
 
 def list_early_changes(documents: DocumentSet, document: Document) -> list[Statement]:

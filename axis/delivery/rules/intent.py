@@ -266,7 +266,9 @@ class Intent:
                 )
                 wish.override(recall.at)
                 wish.turn(is_wanted=True)
-            wish.give(result.papers, recall.at)
+                wish.give(result.papers, recall.at)
+            # An address that has stayed a recipient needs no outdated paper.
+            wish.give(select_current(self.papers, result.papers), recall.at)
 
     def _replay(self, struck: frozenset[int]) -> Intent:
         key = struck, len(self._past)

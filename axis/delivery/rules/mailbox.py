@@ -166,8 +166,9 @@ class _Mailbox:
         # A system may act on a withdrawal that it has fetched and not confirmed.
         stalled = (n for n in notices if n.may_be_held and n not in received)
         told += [(n.office_id, min(n.entered_at, n.fetched_at)) for n in stalled if n.fetched_at]
-        is_redirected = share.source != code and any(code in notice.codes for notice in notices)
-        is_named = code in statement.to or code in statement.presumed or is_redirected
+        is_named = code in statement.to or code in statement.presumed
+        if share.source != code and any(code in notice.codes for notice in notices):
+            is_named |= find_notice_code(change, share.source) in statement.to  # it was redirected
         is_firm = any(notice.is_firm and notice.fate in WAITING_FATES for notice in notices)
         if held or (is_named and not change.overridden_at) or is_firm:
             # The withdrawal must follow all that it asks for.

@@ -485,3 +485,11 @@ def test_a_recall_from_the_substitute_for_an_update_leaves_the_letter_of_the_sou
     exchange.send(recall("C"))
     assert exchange.states(original) == {"A": "routed", "C": "recalled"}
     assert exchange.states(change) == {"A": "redirected", "C": "recalled"}
+
+
+def test_a_recall_stops_a_redirected_text_that_once_removed_the_office(exchange):
+    removal = exchange.send(update("B", remove="A", attachments=(FILE,)))
+    addition = exchange.send(update("B", add="A", number=93, attachments=(FILE,)))
+    exchange.redirect(removal, "A", "C")
+    exchange.send(recall("A"))
+    assert exchange.states(removal)["C"] == exchange.states(addition)["C"] == "recalled"

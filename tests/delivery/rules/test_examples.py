@@ -119,3 +119,9 @@ def test_a_recall_from_a_substitute_does_not_go_to_the_addressee():
     recall = say(RECALL, 1, to="C", takes="C", stands_for={"A": "C"})
     intent = read([TEXT], say(FILE, 0, to="A"), recall)
     assert plan_mailbox(intent.papers, "a", [Share("A", "A", intent.wishes["A"])], []) == []
+
+
+def test_a_struck_removal_brings_no_outdated_text_to_an_office_that_has_a_new_file():
+    said = [say(FILE, 0, to="AB"), say(UPDATE, 1, to="B", takes="A"), say(FILE, 2, to="AB")]
+    recall = say(RECALL, 3, to="AB", takes="AB", recalled_update=UUID(int=1))
+    assert read([TEXT, TEXT, TEXT], *said, recall).wishes["A"].papers == {2}

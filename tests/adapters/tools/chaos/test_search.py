@@ -375,6 +375,10 @@ def test_a_change_follows_its_document_when_a_division_gets_another_rule(engine)
         "redirect, C takes, A returns, replace, resend letter",
         "redirect, A takes, A returns, replace",
         "recall A, A takes, resend letter, split A, A takes, resend recall A, A takes, revoke",
+        "revise urgently, revise, remove A, rewrite, recall revision",
+        "revise urgently, revise, recall all, resend letter, remove A, add A, recall revision",
+        "extend, merge A into B, A takes, give up, add C, revoke",
+        "merge A into B, B takes, revise, give up, add C, resend revise",
     ],
 )
 def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):
