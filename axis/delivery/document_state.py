@@ -628,6 +628,7 @@ def _determine_outcome(
         and not all(
             documents.is_withdrawn(delivery) or is_cancelled(documents.get_carrier(delivery))
             for delivery in documents.list_deliveries([documents.packages[key]])
+            if documents.get_carrier(delivery).state is not DeliveryState.REDIRECTED
         )
     }
     changes = set[UUID]()

@@ -148,10 +148,11 @@ class _TargetFinder:
         if selected:
             return self.choose(name, selected)
         # Only the axis that the sender used knows all recipients, and an update can be recalled
-        # from an office that it added but did not address.
-        is_partial = self.submission.may_lack_recipients(matches[-1].packages)
-        if self.submission.admission.from_peer or is_partial or self._adds_addressee(matches[-1]):
-            return matches[-1]
+        # from an office that it added or asked, but did not address.
+        last = matches[-1]
+        is_partial = self.submission.may_lack_recipients(last.packages)
+        if self.submission.admission.from_peer or is_partial or self._concerns_addressee(last):
+            return last
         raise AxisError("change.not-addressed", document_id=name)
 
     def choose(self, name: str, matches: Sequence[DocumentMatch]) -> DocumentMatch:
@@ -166,10 +167,12 @@ class _TargetFinder:
             raise build_ambiguity_error("change.ambiguous", name, left)
         return left[0]
 
-    def _adds_addressee(self, match: DocumentMatch) -> bool:
-        addressed = self.submission.resolve(self.envelope.addresses)
-        added = list_added_deliveries(self.documents, match, self.submission.received_at)
-        return bool(select_deliveries(self.documents, added, addressed))
+    def _concerns_addressee(self, match: DocumentMatch) -> bool:
+        documents, addressed = self.documents, self.submission.resolve(self.envelope.addresses)
+        added = list_added_deliveries(documents, match, self.submission.received_at)
+        sent = documents.list_deliveries(documents.list_packages(match.document))
+        asked = [d for d in sent if any(documents.find_request(p.id, d.id) for p in match.packages)]
+        return bool(select_deliveries(documents, added + asked, addressed))
 
     def _find(
         self, reference: DocumentReference, *, of_anybody: bool = False

@@ -155,7 +155,10 @@ def select_deliveries(
     for delivery in candidates:  # a substitute comes after the delivery that it replaces
         if delivery.redirect_of in chosen:
             chosen.add(delivery.id)
-    return [delivery for delivery in candidates if delivery.id in chosen]
+    # Later packages may have addressed an office that is a recipient only as a substitute.
+    firsts = {delivery.address: delivery for delivery in reversed(candidates)}
+    substitutes = {code for code, first in firsts.items() if first.redirect_of in chosen}
+    return [d for d in candidates if d.id in chosen or d.address in substitutes]
 
 
 def select_recipients(

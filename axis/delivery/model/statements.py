@@ -46,6 +46,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     recalled_update: UUID | None = None  #: the update that a recall names instead of the document
 
     omits: frozenset[UUID] = frozenset()  #: packages that an operator had cancelled everywhere
+    redirected: frozenset[str] = frozenset()  #: added addresses whose copy has gone elsewhere
     relayed: frozenset[str] = frozenset()  #: addresses that another axis serves
     #: addresses that may have got the document without this axis, before their sender's move
     presumed: frozenset[str] = frozenset()

@@ -22,7 +22,7 @@ from axis.delivery.model.submission import PackageSubmission
 from axis.delivery.model.values import Package
 from axis.delivery.planning.conversion import start_statement
 from axis.delivery.planning.earlier_recipients import add_presumed_holders, note_unknown_history
-from axis.delivery.planning.history import list_cancelled, read_intent
+from axis.delivery.planning.history import DocumentRows, list_cancelled, read_intent
 from axis.delivery.planning.placement import add_addresses, link_change
 from axis.delivery.planning.recording import prepare_document, record_statement
 from axis.delivery.planning.retries import retry_for_added
@@ -121,10 +121,13 @@ def _describe_update(
     if admission.unnamed:
         wishes = read_intent(documents, document).wishes
         to |= {r.address for r in admission.unnamed if wishes[r.address].is_wanted} - takes
+    adds = frozenset(route.address for route in admission.added)
+    rows = DocumentRows(documents, document) if adds else None
     return structs.replace(
         statement,
         to=statement.to | to,
-        adds=frozenset(route.address for route in admission.added),
+        adds=adds,
+        redirected=frozenset(code for code in adds if rows and rows.has_left(code)),
         takes=frozenset(takes),
         relayed=frozenset(r.address for r in (*admission.routes, *admission.added) if r.to_peer),
         omits=list_cancelled(documents, document),

@@ -3,19 +3,27 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Sequence
+from datetime import datetime
 from functools import cached_property
+from itertools import pairwise
 from uuid import UUID
 
 from msgspec import structs
 
-from axis.delivery.model.document import Document, get_due_date, is_recall, is_replacement
+from axis.delivery.model.document import (
+    WITHDRAWING_DECISIONS,
+    Document,
+    get_due_date,
+    is_recall,
+    is_replacement,
+)
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.statements import Statement, StatementKind
 from axis.delivery.model.values import Delivery, Package
 from axis.delivery.planning.conversion import list_missing_statements
 from axis.delivery.rules.intent import Intent
-from axis.delivery.rules.mailbox import Share
+from axis.delivery.rules.mailbox import SOON, Share
 from axis.delivery.rules.wishes import Paper, Wish
 from axis.delivery.transport.causes import SUPERSEDED_CAUSE
 from axis.delivery.transport.states import DeliveryState
@@ -136,26 +144,52 @@ class DocumentRows:
         """Return an address's deliveries of files and updates."""
         return [d for d in self.list_deliveries(code) if self.is_paper(d.package_id)]
 
-    def list_shares(self, code: str) -> list[Share]:
-        """Return the wishes that an address serves: its own, and those redirected to it."""
+    def list_shares(self, code: str, until: datetime = SOON) -> list[Share]:
+        """Return the wishes that an address serves: its own, and those redirected to it.
+
+        A withdrawal before ``until`` that has left a source alone has ended its redirection.
+        """
         own, wish = self.list_papers(code), self.intent.wishes[code]
-        is_redirected = any(
-            self._is_redirected(d) and d.id not in self.documents.retried for d in own[:1]
-        )
-        shares = [Share(code, code, wish, is_redirected=is_redirected)]
+        shares = [Share(code, code, wish, is_redirected=self.has_left(code))]
         if code not in self._sources:
             return shares
         moved = [d for d in own if d.redirect_of]
         indexes = (self.intent.indexes[d.package_id] for d in moved)
         first = min(indexes, default=len(self.intent.papers))
-        since = max((d.routed_at for d in moved), default=None)
-        for source in sorted(self._list_sources(code, {code})):
-            stayed = (d for d in self.list_papers(source) if not self._is_redirected(d))
-            skipped = {i for d in stayed if (i := self.intent.indexes[d.package_id]) < first}
-            if skipped and since and any(change.statement.at > since for change in wish.standing):
-                continue  # the withdrawal has taken the redirected updates, and left the source
-            shares.append(Share(code, source, self.intent.wishes[source], skipped, is_redirected))
+        since = max((d.routed_at for d in moved), default=SOON)
+        taken = [c.statement for c in wish.changes if c.is_whole and since < c.statement.at < until]
+        for source in sorted(self.list_sources(code)):
+            if all(source in withdrawal.expand(withdrawal.takes) for withdrawal in taken):
+                stayed = (d for d in self.list_papers(source) if not self._is_redirected(d))
+                skipped = {i for d in stayed if (i := self.intent.indexes[d.package_id]) < first}
+                served = self._find_redirected_wish(source, since)
+                if served.is_wanted is False:  # a later note is only for the office that it names
+                    skipped |= served.papers
+                shares.append(Share(code, source, served, skipped, shares[0].is_redirected))
         return shares
+
+    def has_left(self, code: str) -> bool:
+        """Return whether an address's document is redirected, and not due there again."""
+        first = next(iter(self.list_papers(code)), None)
+        if not (first and self._is_redirected(first)) or first.id in self.documents.retried:
+            return False
+        at = first.ended_at or SOON
+        return not any(code in s.redirected and s.at > at for s in self.document.statements)
+
+    def _find_redirected_wish(self, source: str, since: datetime) -> Wish:
+        """Return a source's wish as it was before a package gave it a withdrawn document anew.
+
+        That gift is for the source itself. A resubmission is meant for the substitute again.
+        """
+        wish, statements = self.intent.wishes[source], self.document.statements
+        papers = (s for s in statements if self.is_paper(s.package_id))
+        new = {s.at for s in papers if not (s.is_repeated or s.first_at)}
+        for last, gift in pairwise(d for d in wish.decisions if d.at > since):
+            is_gift = gift.kind not in WITHDRAWING_DECISIONS and gift.at in new
+            if is_gift and last.kind in WITHDRAWING_DECISIONS:
+                earlier = [s for s in statements if s.at < gift.at]
+                return build_intent(self.documents, self.document, earlier).wishes[source]
+        return wish
 
     def find_wish(self, code: str) -> Wish:
         """Return the wish that decides whether an address is a recipient."""
@@ -164,17 +198,48 @@ class DocumentRows:
         wishes = [share.wish for share in self.list_shares(code)]
         return max(wishes, key=lambda wish: (bool(wish.is_wanted), wish.is_wanted is not None))
 
-    def index_substitutes(self, codes: Iterable[str]) -> dict[str, str]:
-        """Return the addresses whose document an operator has redirected to one of some others."""
-        shares = (s for code in codes if code in self._sources for s in self.list_shares(code)[1:])
-        return {share.source: share.code for share in shares if not share.skipped}
+    def index_redirections(self, change: Statement) -> dict[str, str]:
+        """Return the other end of each redirection of which a change names one, with that one."""
+        named, found = change.takes | change.adds, {}
+        taken = change.expand(change.takes)
+        if change.kind is StatementKind.UPDATE:
+            named |= change.to
+        for code in sorted(self._sources):
+            for share in self.list_shares(code, change.at)[1:]:
+                source = share.source
+                if share.wish is not self.intent.wishes[source]:
+                    continue  # the redirection has ended
+                own = (d for d in self.list_papers(source) if self._is_redirected(d))
+                is_moved = self.has_left(source) or any(
+                    delivery.package_id == change.recalled_update for delivery in own
+                )
+                if is_moved and code in named and source not in taken | change.adds:
+                    found[source] = code
+                elif source in taken and self._is_only_substitute(code, change):
+                    found[code] = change.stands_for.get(source, source)
+        return found
+
+    def _is_only_substitute(self, code: str, change: Statement) -> bool:
+        """Return whether an address has been sent packages, but only in place of another."""
+        is_named = code in change.takes or code in change.adds or self.is_listed(code, change)
+        return bool(self.intent.wishes[code].is_wanted) and not is_named
+
+    def is_listed(self, code: str, change: Statement) -> bool:
+        """Return whether the original has addressed an address, or an update added it earlier."""
+        return any(
+            code in (s.to if self.intent.get_item(s.package_id) == 0 else s.adds)
+            for s in self.document.statements
+            if s.place < change.place
+        )
 
     def _is_redirected(self, delivery: Delivery) -> bool:
         return self.documents.get_carrier(delivery).state is DeliveryState.REDIRECTED
 
-    def _list_sources(self, code: str, seen: set[str]) -> set[str]:
-        sources = self._sources.get(code, set()) - seen
-        return sources.union(*(self._list_sources(other, seen | sources) for other in sources))
+    def list_sources(self, code: str, seen: Collection[str] = ()) -> set[str]:
+        """Return the addresses that were redirected to another, directly or in a chain."""
+        sources = self._sources.get(code, set()) - {code, *seen}
+        known = {code, *seen, *sources}
+        return sources.union(*(self.list_sources(other, known) for other in sources))
 
     @cached_property
     def _sources(self) -> dict[str, set[str]]:

@@ -18,7 +18,7 @@ from axis.delivery.model.statements import Statement, StatementKind
 from axis.delivery.planning.conversion import list_missing_statements
 from axis.delivery.planning.history import DocumentRows
 from axis.delivery.planning.routes import DocumentRouter
-from axis.delivery.transport.states import UNDELIVERED_STATES
+from axis.delivery.transport.states import ENDED_STATES
 from axis.directory.inheritance import find_written_office
 
 
@@ -41,13 +41,15 @@ def record_statement(
     documents.put_statement(document, statement)
     rows = DocumentRows(documents, document)
     router = DocumentRouter(rows, now)
+    # A replacement also goes to addresses that only the replaced document lists.
     addresses = document.index_addresses()
+    unlisted = filter(rows.list_papers, (c for c in rows.list_codes() if c not in addresses))
+    addresses |= {code: RecipientAddress(code) for code in unlisted}
     for other in (statement, *later):
         codes = addresses.keys() if other is statement else addresses.keys() & new_codes
         found = _find_meant_addresses(documents, other, router, map(addresses.__getitem__, codes))
-        if other is statement:  # a withdrawal from a substitute takes what was redirected to it
-            moved = rows.index_substitutes(statement.takes)
-            found |= {code: named for code, named in moved.items() if code not in statement.takes}
+        if other is statement:
+            found |= rows.index_redirections(structs.replace(statement, stands_for=found))
         if found:
             amended = structs.replace(other, stands_for=other.stands_for | found, recorded_at=now)
             documents.put_statement(document, amended)
@@ -86,8 +88,13 @@ def lift_omissions(documents: DocumentSet) -> None:
     for document in documents.documents.values():
         for statement in document.statements:
             omitted = (documents.packages[k] for k in statement.omits if k in documents.packages)
-            queued = filter(documents.is_queued_now, documents.list_deliveries(omitted))
-            if revived := {d.package_id for d in queued if d.state in UNDELIVERED_STATES}:
+            revived = {
+                delivery.package_id
+                for delivery in documents.list_deliveries(omitted)
+                if delivery.routed_at > statement.at
+                if not (delivery.state in ENDED_STATES or documents.is_withdrawn(delivery))
+            }
+            if revived:
                 amended = structs.replace(statement, omits=statement.omits - revived)
                 documents.put_statement(document, amended)
 

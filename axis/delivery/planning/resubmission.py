@@ -237,6 +237,7 @@ def _record(
         to=frozenset(codes).union(route.address for route in (*new, *added, *awaiting)),
         adds=frozenset(route.address for route in gifts),
         takes=takes,
+        redirected=frozenset(),
         omits=list_cancelled(documents, document) - {package.id},
     )
     # Of a series of retries, only the first and the last can have an effect.

@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec import structs
 
+from axis.delivery.model.statements import Statement
 from axis.delivery.model.status_rules import ChangeOutcome
 from axis.delivery.planning.history import DocumentRows
 from axis.delivery.planning.routes import DocumentRouter
@@ -23,18 +24,21 @@ def void_revoked_facts(rows: DocumentRows, now: datetime) -> None:
     documents, document = rows.documents, rows.document
     router, addresses = DocumentRouter(rows, now), document.index_addresses()
     directory = documents.get_directory()
+    documents.concerned[document.id] = None  # a former office may have no delivery to check
     for statement in document.statements:
         kept = {
             code: named
             for code, named in statement.stands_for.items()
             if code not in addresses
-            or named in {addresses[code].group, rows.index_substitutes([named]).get(code)}
+            or named == addresses[code].group
+            or code in rows.list_sources(named)
+            or named in rows.list_sources(code)
+            or _means_predecessor(rows, statement, code)
             or find_written_office(directory, named, statement.at) in router.list_offices(code)
         }
         if kept != statement.stands_for:
             amended = structs.replace(statement, stands_for=kept, recorded_at=now)
             documents.put_statement(document, amended)
-            documents.concerned[document.id] = None
     for delivery in documents.list_deliveries(rows.packages):
         for office_id in documents.former_fetches[delivery.id].keys() - router.list_offices(
             delivery.address
@@ -56,3 +60,13 @@ def void_revoked_facts(rows: DocumentRows, now: datetime) -> None:
                 void = replace(request, outcome=outcome, answered_at=None, answer_package_id=None)
                 documents.answers.append(void)
                 documents.reviewed.add(delivery.id)
+
+
+def _means_predecessor(rows: DocumentRows, statement: Statement, code: str) -> bool:
+    """Return whether a change has named a successor that had the document only for an address."""
+    named = statement.stands_for[code]
+    if named not in statement.takes | statement.lists or rows.is_listed(named, statement):
+        return False
+    # It adds nothing to an earlier withdrawal from that address.
+    standing = [change.statement for change in rows.intent.wishes[code].standing]
+    return not (standing and standing[0].place < statement.place)

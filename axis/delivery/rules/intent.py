@@ -150,7 +150,7 @@ class Intent:
             wish, is_added = self.wishes[code], code in statement.adds
             self.in_force.add(index)
             wish.settled.discard(index)
-            if not wish.is_wanted and (is_added or has_text):
+            if code in statement.redirected or (not wish.is_wanted and (is_added or has_text)):
                 self._give(statement, index, code, standing)
             else:
                 wish.give([index], statement.at)

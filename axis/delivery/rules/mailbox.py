@@ -166,11 +166,11 @@ class _Mailbox:
         # A system may act on a withdrawal that it has fetched and not confirmed.
         stalled = (n for n in notices if n.may_be_held and n not in received)
         told += [(n.office_id, min(n.entered_at, n.fetched_at)) for n in stalled if n.fetched_at]
-        is_named = code in statement.to or code in statement.presumed
-        if share.source != code and any(code in notice.codes for notice in notices):
-            is_named |= find_notice_code(change, share.source) in statement.to  # it was redirected
+        is_redirected = share.source != code and any(code in notice.codes for notice in notices)
+        is_redirected &= change.item not in share.wish.given  # else it went there as a text
+        is_named = code in statement.to or code in statement.presumed or is_redirected
         is_firm = any(notice.is_firm and notice.fate in WAITING_FATES for notice in notices)
-        if held or (is_named and not change.overridden_at) or is_firm:
+        if held or (is_named and not self._is_overridden(change)) or is_firm:
             # The withdrawal must follow all that it asks for.
             times = [a.entered_at for a in held if a.item not in self._should]
             if statement.first_at and any(a.fate is not Fate.GIVEN_BACK for a in held):
@@ -208,6 +208,12 @@ class _Mailbox:
                 for other in self._shares if share.code in attempt.codes else [share]:
                     self._recalled[other.code].add(attempt)
         return need
+
+    def _is_overridden(self, change: Change) -> bool:
+        """Return whether a withdrawal is overridden for the addresses that it has taken from."""
+        others = (share.wish.find_change(change.statement.package_id) for share in self._shares)
+        same = [change] if change.concerned else filter(None, others)
+        return any(other.overridden_at for other in same)
 
     def _plan_papers(self, items: Sequence[Item]) -> Iterator[Need]:
         """Yield the needs for papers. One that has entered before an earlier one is due again."""

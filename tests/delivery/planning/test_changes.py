@@ -487,9 +487,9 @@ def test_a_recall_from_the_substitute_for_an_update_leaves_the_letter_of_the_sou
     assert exchange.states(change) == {"A": "redirected", "C": "recalled"}
 
 
-def test_a_recall_stops_a_redirected_text_that_once_removed_the_office(exchange):
-    removal = exchange.send(update("B", remove="A", attachments=(FILE,)))
-    addition = exchange.send(update("B", add="A", number=93, attachments=(FILE,)))
-    exchange.redirect(removal, "A", "C")
-    exchange.send(recall("A"))
-    assert exchange.states(removal)["C"] == exchange.states(addition)["C"] == "recalled"
+def test_the_removal_of_a_successor_can_be_recalled_from_the_former_office(exchange):
+    original = exchange.deliver(document())
+    exchange.reorganise(closed={"A": "B"})
+    exchange.send(update("B", remove="B"))
+    exchange.send(recall("A", of="doc-92"))
+    assert derive_document_state(exchange.load(), exchange.owner(original)).outcome == "in-force"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from axis.delivery.document_state import derive_document_state
 from tests.delivery.builders import FILE, document, recall, replacement, status
 
 BOTH = {"doc-1": "", "doc-2": ""}
@@ -16,12 +17,14 @@ def test_the_recall_of_a_replacement_closes_its_requests_at_once(exchange):
     assert exchange.asked(change) == {"A": "replace moot"}
 
 
-def test_the_recall_of_a_redirected_replacement_closes_its_requests(exchange):
-    exchange.deliver(document())
+@pytest.mark.parametrize("office", "AB")
+def test_the_recall_of_a_redirected_replacement_leaves_the_letter_in_force(exchange, office):
+    original = exchange.deliver(document())
     change = exchange.send(replacement())
     exchange.redirect(change, "A", "B")
-    exchange.send(recall("B", of="doc-93"))
+    exchange.send(recall(office, of="doc-93"))
     assert exchange.asked(change) == {"A": "replace moot"}
+    assert derive_document_state(exchange.load(), exchange.owner(original)).outcome == "in-force"
 
 
 def test_the_recall_of_a_replacement_leaves_the_letter_in_its_place(exchange):
@@ -74,3 +77,11 @@ def test_a_released_letter_does_not_follow_the_end_of_a_chain_of_replacements(ex
     with exchange.event() as documents:
         documents.reviewed.add(exchange.get(original).id)
     assert exchange.get(original).held_reason == "superseded"
+
+
+def test_a_replacement_can_be_recalled_from_the_successor_of_a_holder(exchange):
+    exchange.deliver(document())
+    exchange.reorganise(closed={"A": "B"})
+    change = exchange.send(replacement("C"))
+    exchange.send(recall("B C", of="doc-93"))
+    assert exchange.states(change) == {"A": "recalled", "C": "recalled"}

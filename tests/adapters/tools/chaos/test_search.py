@@ -16,7 +16,8 @@ from adapters.tools.chaos.search import memory
 from adapters.tools.chaos.search.explore import EVENT_SETS, explore_histories, replay_history
 from adapters.tools.chaos.search.histories import History
 from adapters.tools.chaos.search.memory import MemoryAxis
-from adapters.tools.chaos.search.scene import ImpossibleEventError
+from adapters.tools.chaos.search.papers import inspect_paper
+from adapters.tools.chaos.search.scene import NAMES, ImpossibleEventError
 from axis.delivery import events
 from axis.delivery.document_state import derive_document_state
 from axis.delivery.invariants import DeliveryInvariant, find_violations
@@ -336,6 +337,34 @@ def test_a_change_follows_its_document_when_a_division_gets_another_rule(engine)
     assert len(history.axis.list_mailbox("system-b", history.now)) == 2
 
 
+@pytest.mark.parametrize(
+    ("start", "paper", "listed"),
+    [
+        ("merge A into C", "recall all", []),
+        ("A takes, merge A into C", "recall all", ["recall all"]),
+        ("A takes, merge A into C", "replace", ["replace"]),
+    ],
+)
+def test_a_change_that_named_only_the_successor_outlasts_a_revocation(engine, start, paper, listed):
+    history = History(StoredAxis(engine))
+    assert all(map(history.apply, split(start)))
+    history.now += timedelta(minutes=5)
+    assert history._submit("S", paper, inspect_paper(paper, "C"), history.now) is None
+    assert history.apply("revoke")
+    assert [
+        NAMES[d.package_id] for d in history.axis.list_mailbox("system-a", history.now)
+    ] == listed
+    require_no_alarm(history)
+
+
+def test_an_added_office_gets_a_cancelled_update_that_a_revocation_delivers_again(engine):
+    history = History(StoredAxis(engine))
+    assert all(map(history.apply, split("A takes, B takes, merge A into B, revise, give up")))
+    assert all(map(history.apply, split("add C, C takes, revoke")))
+    (listed,) = history.axis.list_mailbox("system-c", history.now)
+    assert NAMES[listed.package_id] == "revise"
+
+
 # --- histories that once went wrong ---
 
 
@@ -379,6 +408,8 @@ def test_a_change_follows_its_document_when_a_division_gets_another_rule(engine)
         "revise urgently, revise, recall all, resend letter, remove A, add A, recall revision",
         "extend, merge A into B, A takes, give up, add C, revoke",
         "merge A into B, B takes, revise, give up, add C, resend revise",
+        "redirect, revise, resend from next system, recall all, resend revise",
+        "redirect, recall A, resend from next system",
     ],
 )
 def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):
