@@ -41,12 +41,12 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     adds: frozenset[str] = frozenset()  #: those that it lists as added
     takes: frozenset[str] = frozenset()  #: those that it recalls from, or lists as removed
     lists: frozenset[str] = frozenset()  #: those that a replacement is limited to
-    #: the document's other addresses that one of these stands for, as their group or successor
+    #: other addresses that one of these stands for, through a group, a successor or a redirection
     stands_for: dict[str, str] = {}
     recalled_update: UUID | None = None  #: the update that a recall names instead of the document
 
     omits: frozenset[UUID] = frozenset()  #: packages that an operator had cancelled everywhere
-    redirected: frozenset[str] = frozenset()  #: added addresses whose copy has gone elsewhere
+    redirected: frozenset[str] = frozenset()  #: added addresses whose document was redirected
     relayed: frozenset[str] = frozenset()  #: addresses that another axis serves
     #: addresses that may have got the document without this axis, before their sender's move
     presumed: frozenset[str] = frozenset()

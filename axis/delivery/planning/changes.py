@@ -127,7 +127,7 @@ def _describe_update(
         statement,
         to=statement.to | to,
         adds=adds,
-        redirected=frozenset(code for code in adds if rows and rows.has_left(code)),
+        redirected=frozenset(code for code in adds if rows and rows.is_address_redirected(code)),
         takes=frozenset(takes),
         relayed=frozenset(r.address for r in (*admission.routes, *admission.added) if r.to_peer),
         omits=list_cancelled(documents, document),

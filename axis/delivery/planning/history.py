@@ -147,10 +147,12 @@ class DocumentRows:
     def list_shares(self, code: str, until: datetime = SOON) -> list[Share]:
         """Return the wishes that an address serves: its own, and those redirected to it.
 
-        A withdrawal before ``until`` that has left a source alone has ended its redirection.
+        The *source* of a redirection is the address that the sender wrote, and the *substitute*
+        receives in its place. A withdrawal from only the substitute ends the redirection, if it
+        arrived before ``until``.
         """
         own, wish = self.list_papers(code), self.intent.wishes[code]
-        shares = [Share(code, code, wish, is_redirected=self.has_left(code))]
+        shares = [Share(code, code, wish, is_redirected=self.is_address_redirected(code))]
         if code not in self._sources:
             return shares
         moved = [d for d in own if d.redirect_of]
@@ -160,26 +162,27 @@ class DocumentRows:
         taken = [c.statement for c in wish.changes if c.is_whole and since < c.statement.at < until]
         for source in sorted(self.list_sources(code)):
             if all(source in withdrawal.expand(withdrawal.takes) for withdrawal in taken):
-                stayed = (d for d in self.list_papers(source) if not self._is_redirected(d))
+                stayed = (d for d in self.list_papers(source) if not self.is_redirected(d))
                 skipped = {i for d in stayed if (i := self.intent.indexes[d.package_id]) < first}
                 served = self._find_redirected_wish(source, since)
-                if served.is_wanted is False:  # a later note is only for the office that it names
+                if served.is_wanted is False:  # later updates go only to their addressees
                     skipped |= served.papers
                 shares.append(Share(code, source, served, skipped, shares[0].is_redirected))
         return shares
 
-    def has_left(self, code: str) -> bool:
-        """Return whether an address's document is redirected, and not due there again."""
+    def is_address_redirected(self, code: str) -> bool:
+        """Return whether an address's document is redirected, and was not requested again."""
         first = next(iter(self.list_papers(code)), None)
-        if not (first and self._is_redirected(first)) or first.id in self.documents.retried:
+        if not (first and self.is_redirected(first)) or first.id in self.documents.retried:
             return False
         at = first.ended_at or SOON
         return not any(code in s.redirected and s.at > at for s in self.document.statements)
 
     def _find_redirected_wish(self, source: str, since: datetime) -> Wish:
-        """Return a source's wish as it was before a package gave it a withdrawn document anew.
+        """Return the wish that a substitute serves for a source.
 
-        That gift is for the source itself. A resubmission is meant for the substitute again.
+        If a new package restores the source after a withdrawal, the substitute stays withdrawn, and
+        serves the wish from before that package. A resubmission restores the substitute too.
         """
         wish, statements = self.intent.wishes[source], self.document.statements
         papers = (s for s in statements if self.is_paper(s.package_id))
@@ -198,41 +201,16 @@ class DocumentRows:
         wishes = [share.wish for share in self.list_shares(code)]
         return max(wishes, key=lambda wish: (bool(wish.is_wanted), wish.is_wanted is not None))
 
-    def index_redirections(self, change: Statement) -> dict[str, str]:
-        """Return the other end of each redirection of which a change names one, with that one."""
-        named, found = change.takes | change.adds, {}
-        taken = change.expand(change.takes)
-        if change.kind is StatementKind.UPDATE:
-            named |= change.to
-        for code in sorted(self._sources):
-            for share in self.list_shares(code, change.at)[1:]:
-                source = share.source
-                if share.wish is not self.intent.wishes[source]:
-                    continue  # the redirection has ended
-                own = (d for d in self.list_papers(source) if self._is_redirected(d))
-                is_moved = self.has_left(source) or any(
-                    delivery.package_id == change.recalled_update for delivery in own
-                )
-                if is_moved and code in named and source not in taken | change.adds:
-                    found[source] = code
-                elif source in taken and self._is_only_substitute(code, change):
-                    found[code] = change.stands_for.get(source, source)
-        return found
-
-    def _is_only_substitute(self, code: str, change: Statement) -> bool:
-        """Return whether an address has been sent packages, but only in place of another."""
-        is_named = code in change.takes or code in change.adds or self.is_listed(code, change)
-        return bool(self.intent.wishes[code].is_wanted) and not is_named
-
     def is_listed(self, code: str, change: Statement) -> bool:
-        """Return whether the original has addressed an address, or an update added it earlier."""
+        """Return whether the original or an addition has named an address before a change."""
         return any(
             code in (s.to if self.intent.get_item(s.package_id) == 0 else s.adds)
             for s in self.document.statements
             if s.place < change.place
         )
 
-    def _is_redirected(self, delivery: Delivery) -> bool:
+    def is_redirected(self, delivery: Delivery) -> bool:
+        """Return whether a delivery, or its carrier, has been redirected to another office."""
         return self.documents.get_carrier(delivery).state is DeliveryState.REDIRECTED
 
     def list_sources(self, code: str, seen: Collection[str] = ()) -> set[str]:

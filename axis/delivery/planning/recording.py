@@ -41,15 +41,15 @@ def record_statement(
     documents.put_statement(document, statement)
     rows = DocumentRows(documents, document)
     router = DocumentRouter(rows, now)
-    # A replacement also goes to addresses that only the replaced document lists.
     addresses = document.index_addresses()
+    # A replacement also goes to addresses that only the replaced document lists.
     unlisted = filter(rows.list_papers, (c for c in rows.list_codes() if c not in addresses))
     addresses |= {code: RecipientAddress(code) for code in unlisted}
     for other in (statement, *later):
         codes = addresses.keys() if other is statement else addresses.keys() & new_codes
         found = _find_meant_addresses(documents, other, router, map(addresses.__getitem__, codes))
         if other is statement:
-            found |= rows.index_redirections(structs.replace(statement, stands_for=found))
+            found |= _find_redirected_addresses(rows, structs.replace(statement, stands_for=found))
         if found:
             amended = structs.replace(other, stands_for=other.stands_for | found, recorded_at=now)
             documents.put_statement(document, amended)
@@ -83,8 +83,34 @@ def _find_meant_addresses(
     return found
 
 
+def _find_redirected_addresses(rows: DocumentRows, change: Statement) -> dict[str, str]:
+    """Map each source or substitute of a redirection to the other one, if a change names that."""
+    named, taken = change.takes | change.adds, change.expand(change.takes)
+    if change.kind is StatementKind.UPDATE:
+        named |= change.to
+    found = {}
+    for code in sorted(filter(rows.list_sources, rows.list_codes())):
+        for share in rows.list_shares(code, change.at)[1:]:
+            source = share.source
+            if share.wish is not rows.intent.wishes[source]:
+                continue  # the redirection has ended
+            moved = {d.package_id for d in rows.list_papers(source) if rows.is_redirected(d)}
+            is_moved = rows.is_address_redirected(source) or change.recalled_update in moved
+            if is_moved and code in named and source not in taken | change.adds:
+                found[source] = code
+            elif source in taken and _is_only_substitute(rows, code, change):
+                found[code] = change.stands_for.get(source, source)
+    return found
+
+
+def _is_only_substitute(rows: DocumentRows, code: str, change: Statement) -> bool:
+    """Return whether the sender has addressed an office only in place of another one."""
+    is_named = code in change.takes or code in change.adds or rows.is_listed(code, change)
+    return bool(rows.intent.wishes[code].is_wanted) and not is_named
+
+
 def lift_omissions(documents: DocumentSet) -> None:
-    """Let a cancelled package count again, also for added offices, once it is delivered again."""
+    """Stop omitting a cancelled package for added offices once it is delivered again."""
     for document in documents.documents.values():
         for statement in document.statements:
             omitted = (documents.packages[k] for k in statement.omits if k in documents.packages)

@@ -63,7 +63,7 @@ def void_revoked_facts(rows: DocumentRows, now: datetime) -> None:
 
 
 def _means_predecessor(rows: DocumentRows, statement: Statement, code: str) -> bool:
-    """Return whether a change has named a successor that had the document only for an address."""
+    """Return whether a change has named a successor only in place of a former office."""
     named = statement.stands_for[code]
     if named not in statement.takes | statement.lists or rows.is_listed(named, statement):
         return False

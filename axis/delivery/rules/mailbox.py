@@ -167,7 +167,7 @@ class _Mailbox:
         stalled = (n for n in notices if n.may_be_held and n not in received)
         told += [(n.office_id, min(n.entered_at, n.fetched_at)) for n in stalled if n.fetched_at]
         is_redirected = share.source != code and any(code in notice.codes for notice in notices)
-        is_redirected &= change.item not in share.wish.given  # else it went there as a text
+        is_redirected &= change.item not in share.wish.given  # redirected as a version only
         is_named = code in statement.to or code in statement.presumed or is_redirected
         is_firm = any(notice.is_firm and notice.fate in WAITING_FATES for notice in notices)
         if held or (is_named and not self._is_overridden(change)) or is_firm:

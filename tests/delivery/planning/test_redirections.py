@@ -18,9 +18,7 @@ def test_an_update_that_removes_the_substitute_and_adds_the_source_undoes_a_redi
 @pytest.mark.parametrize(
     "gift", [update("C", add="A", number=95), update("A C", number=95, attachments=(FILE,))]
 )
-def test_a_document_that_is_given_anew_after_a_withdrawal_is_not_redirected(
-    exchange, withdrawal, gift
-):
+def test_a_new_package_after_a_withdrawal_ends_the_redirection(exchange, withdrawal, gift):
     original = exchange.send(document("A C"))
     exchange.redirect(original, "A", "B")
     exchange.send(withdrawal)
