@@ -13,7 +13,7 @@ from axis.directory.provinces import PROVINCE_TILES, ProvinceTile
 from axis.directory.reach import SystemReachability
 from axis.directory.values import ContactFact
 from axis.operations.overview import find_own_offices
-from axis.services.reports.locations import find_office_contact, get_office_snapshot
+from axis.services.offices.locations import find_office_contact, get_office_snapshot
 from axis.services.systems.reachability import (
     ConnectionSnapshot,
     OfficeReachability,

@@ -37,8 +37,8 @@ from axis.directory.values import (
     to_micros,
 )
 from axis.errors import AxisError
+from axis.services.offices.locations import get_office_snapshot
 from axis.services.offices.queries import get_office_history
-from axis.services.reports.locations import get_office_snapshot
 
 #: Maximum number of offices or successions on a page.
 MAX_ROWS_SHOWN: Final = 200

@@ -18,7 +18,7 @@ from axis import VIETNAM_TIMEZONE
 from axis.delivery.tasks.derivation import OfficeTask, TaskState
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind
-from axis.services.reports.locations import get_office_snapshot
+from axis.services.offices.locations import get_office_snapshot
 from axis.services.reports.tasks import (
     RECENT_TASK_DAYS,
     TASK_LABELS,

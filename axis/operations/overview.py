@@ -33,6 +33,7 @@ from axis.directory.snapshot import Directory
 from axis.errors import FaultCategory, Lang, Refusal, load_error_catalogue
 from axis.formats.periods import describe_time
 from axis.operations.checklist import load_checklist
+from axis.operations.health import AxisHealth, ComponentState, load_axis_health
 from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds, find_deliveries
 from axis.services.deliveries.totals import (
     DeliveryGrouping,
@@ -48,7 +49,6 @@ from axis.services.peers.link_status import (
     list_link_statuses,
 )
 from axis.services.peers.links import list_vxp_links
-from axis.services.reports.health import AxisHealth, ComponentState, load_axis_health
 from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
 from axis.services.systems.reachability import (
     ConnectionSnapshot,

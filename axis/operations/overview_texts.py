@@ -6,8 +6,8 @@ from typing import Final
 
 from axis.bilingual import BilingualText
 from axis.errors import Lang
+from axis.operations.health import AxisHealth
 from axis.operations.overview import FlowState, ProvinceTask
-from axis.services.reports.health import AxisHealth
 
 FLOW_HEADLINES: Final = {
     FlowState.STOPPED: BilingualText(

@@ -2,9 +2,9 @@
 
 import pytest
 
+from axis.operations.health import AxisHealth, ComponentState
 from axis.operations.overview import FlowState, ProvinceTask
 from axis.operations.overview_texts import FLOW_HEADLINES, choose_headline, describe_task
-from axis.services.reports.health import AxisHealth, ComponentState
 
 
 @pytest.mark.parametrize("lang", ["en", "vi"])

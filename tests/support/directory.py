@@ -68,3 +68,10 @@ def country(before: datetime) -> Directory:
     empty = Directory.build(0, DirectoryFacts())
     plan = plan_office_import(empty, COUNTRY.encode(), before, source="country.csv")
     return empty.advance(plan.change, 1)
+
+
+@pytest.fixture
+def merged(country: Directory, reform: datetime) -> Directory:
+    """The province H62 was merged into H44."""
+    plan = plan_reorganisation(country, [act("merge", "H62", reform, "H44")], source="test")
+    return country.advance(plan.change, country.version + 1)

@@ -54,7 +54,7 @@ def search(
       axis office search 000.00.00.H62 --closed --json
     """
     from axis.directory.search import OfficeNameIndex
-    from axis.services.reports.locations import get_office_snapshot
+    from axis.services.offices.locations import get_office_snapshot
 
     at, directory = parse_time_option(at_text), load_office_directory(session)
     found = OfficeNameIndex(directory).search(

@@ -23,8 +23,8 @@ from axis.commands.support.session import CommandSession
 if TYPE_CHECKING:
     from datetime import datetime
 
+    from axis.services.offices.locations import OfficeSnapshot
     from axis.services.reports.figures import PeriodReport
-    from axis.services.reports.locations import OfficeSnapshot
     from axis.services.reports.periods import PeriodKind, ReportingPeriod
     from axis.services.reports.sheets import ReportSheet
 

@@ -21,7 +21,7 @@ from axis.services.audit.report import (
     build_audit_document,
 )
 from axis.services.ledger.checkpoints import resolve_period_log
-from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot, make_lineage_lookup
+from axis.services.offices.locations import OfficeSnapshot, get_office_snapshot, make_lineage_lookup
 from axis.services.reports.presentation import complete_letterhead
 from axis.services.reports.scope import limit_report_scope, resolve_report_scope
 from axis.services.reports.task_loading import iter_tasks

@@ -28,8 +28,8 @@ from axis.formats.reports.document import (
 )
 from axis.formats.spelling import capitalize_first
 from axis.services.audit.labels import describe_value
+from axis.services.offices.locations import OfficeSnapshot
 from axis.services.reports.columns import DAILY_COLUMNS_BY_KEY, ReportColumn, find_problem_columns
-from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.presentation import (
     PROVINCE_HEADING,
     PROVINCE_SUMMARY_TITLE,

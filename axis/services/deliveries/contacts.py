@@ -12,7 +12,7 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact
 from axis.services.deliveries.stuck import DeliveryFilter
 from axis.services.deliveries.totals import DeliveryGrouping, count_stuck_deliveries
-from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.services.offices.locations import OfficeSnapshot, get_office_snapshot
 from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
 from axis.store.delivery_counts import DeliveryCount

@@ -31,7 +31,7 @@ from axis.services.deliveries.stuck import (
     build_report_filter,
     select_unrouted,
 )
-from axis.services.reports.locations import find_office_contact, get_office_snapshot
+from axis.services.offices.locations import find_office_contact, get_office_snapshot
 from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
 from axis.store.delivery_counts import (

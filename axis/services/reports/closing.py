@@ -16,6 +16,7 @@ import sqlalchemy as sa
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
+from axis.services.offices.locations import make_lineage_lookup
 from axis.services.reports.daily import DailyReport
 from axis.services.reports.figures import (
     AggregatedReportRows,
@@ -24,7 +25,6 @@ from axis.services.reports.figures import (
     compute_sending_deadlines,
     list_delivery_deadlines,
 )
-from axis.services.reports.locations import make_lineage_lookup
 from axis.services.reports.periods import ReportingPeriod
 from axis.services.reports.receipts import load_receipt_compliance
 from axis.services.reports.task_loading import iter_tasks

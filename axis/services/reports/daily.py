@@ -16,7 +16,7 @@ from axis.delivery.transport.causes import DELIVERY_CAUSES
 from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.formats.cancellation import raise_if_cancelled
-from axis.services.reports.locations import OfficeSnapshot
+from axis.services.offices.locations import OfficeSnapshot
 from axis.services.reports.periods import PeriodKind, get_period_containing
 from axis.store.assignments import OfficeAssignment
 from axis.store.messages import RefusedPackageCount

@@ -10,6 +10,7 @@ from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.directory.snapshot import Directory
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
+from axis.services.offices.locations import get_office_snapshot
 from axis.services.reports.closing import find_closed_report, store_first_revision
 from axis.services.reports.daily import (
     DailyReport,
@@ -19,7 +20,6 @@ from axis.services.reports.daily import (
     add_refused_packages,
     count_daily_deliveries,
 )
-from axis.services.reports.locations import get_office_snapshot
 from axis.services.reports.periods import ReportingPeriod
 from axis.store.assignments import list_due_assignments
 from axis.store.directory import load_directory

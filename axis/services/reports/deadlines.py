@@ -17,7 +17,7 @@ from axis.delivery.model.document import parse_issue_date
 from axis.delivery.tasks.derivation import OfficeTask, TaskState
 from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline, is_sent_late
-from axis.services.reports.locations import make_lineage_lookup
+from axis.services.offices.locations import make_lineage_lookup
 from axis.services.reports.receipts import (
     ReceiptCompliance,
     compute_receipt_share,

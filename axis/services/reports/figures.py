@@ -19,7 +19,7 @@ from axis.delivery.transport.lanes import PriorityLane
 from axis.delivery.transport.states import DeliveryState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
-from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.services.offices.locations import OfficeSnapshot, get_office_snapshot
 from axis.services.reports.periods import ReportingPeriod
 from axis.services.reports.receipts import ReceiptCompliance
 from axis.services.reports.tally import PeriodTally

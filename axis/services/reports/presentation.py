@@ -18,8 +18,8 @@ from axis.formats.reports.document import (
     format_value,
 )
 from axis.formats.spelling import capitalize_first
+from axis.services.offices.locations import OfficeSnapshot
 from axis.services.reports.columns import LEVEL_NAMES
-from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.scope import ReportScope
 from axis.settings import Settings
 

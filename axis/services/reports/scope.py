@@ -14,7 +14,7 @@ from axis.directory.resolution import find_code_holder
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeLevel, to_micros
 from axis.errors import AxisError
-from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.services.offices.locations import OfficeSnapshot, get_office_snapshot
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 

@@ -12,6 +12,7 @@ from axis.bilingual import BilingualText
 from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import Lang
 from axis.formats.reports.document import format_value
+from axis.services.offices.locations import OfficeSnapshot
 from axis.services.reports.columns import (
     COLUMN_GROUPS,
     DAILY_COLUMNS,
@@ -31,7 +32,6 @@ from axis.services.reports.daily import (
     DailyTally,
 )
 from axis.services.reports.figures import PeriodReport
-from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import ReportingPeriod
 from axis.services.reports.presentation import name_province_group
 from axis.services.reports.scope import LineT, ReportGrouping, ReportScope, group_report_lines

@@ -17,7 +17,7 @@ from axis.delivery.tasks.derivation import OfficeTask, TaskState
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
 from axis.formats.writing import create_workbook, write_csv, write_sheet
-from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.services.offices.locations import OfficeSnapshot, get_office_snapshot
 from axis.services.reports.tasks import TASK_LABELS, count_tasks_by_office
 from axis.trust.weaknesses import describe_weakness
 

@@ -21,7 +21,7 @@ from axis.delivery.tasks.derivation import (
 )
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
-from axis.services.reports.locations import (
+from axis.services.offices.locations import (
     OfficeSnapshot,
     get_office_snapshot,
     make_lineage_lookup,

@@ -9,13 +9,13 @@ from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText, untranslated
 from axis.delivery.transport.causes import DELIVERY_CAUSES
 from axis.errors import FaultCategory, Lang, Refusal
+from axis.services.offices.locations import OfficeSnapshot
 from axis.services.reports.daily import (
     UNANSWERED_CAUSE,
     DailyReport,
     DailyTally,
 )
 from axis.services.reports.figures import PeriodReport
-from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import PeriodKind, ReportingPeriod
 from axis.services.reports.presentation import describe_scope
 from axis.services.reports.scope import ReportScope

@@ -15,7 +15,7 @@ from axis.directory.selection import build_office_set
 from axis.directory.values import Office, OfficeState
 from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds
 from axis.services.deliveries.totals import DeliveryCount, DeliveryGrouping, count_stuck_deliveries
-from axis.services.reports.locations import get_office_snapshot
+from axis.services.offices.locations import get_office_snapshot
 from axis.services.search.unrouted import UnroutedPackage
 from axis.services.status.recipients import OfficeCard, RecipientReporter
 from axis.services.systems.reachability import ReachabilityQuery, load_connections

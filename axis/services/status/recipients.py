@@ -29,7 +29,7 @@ from axis.directory.snapshot import Directory
 from axis.errors import Lang
 from axis.formats.periods import describe_time
 from axis.services.documents.samples import RecipientSampler
-from axis.services.reports.locations import find_office_contact, get_office_snapshot
+from axis.services.offices.locations import find_office_contact, get_office_snapshot
 from axis.services.search.selection import SelectionResolver
 from axis.services.search.trace.history import find_failure_reasons
 from axis.services.search.trace.outcome import (

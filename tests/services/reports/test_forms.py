@@ -16,10 +16,10 @@ from openpyxl.styles import Color
 from axis.bilingual import untranslated
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError, Lang
+from axis.services.offices.locations import OfficeSnapshot
 from axis.services.reports.columns import COLUMN_GROUPS
 from axis.services.reports.daily import DailyReport, DailyReportLine, DailyTally
 from axis.services.reports.figures import PeriodReport, PeriodReportLine
-from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import PeriodKind, parse_period
 from axis.services.reports.rendering import ReportFormat, render_report
 from axis.services.reports.scope import ReportGrouping, ReportScope

@@ -1,4 +1,4 @@
-"""The level and province of offices in a period, and sums of their figures."""
+"""The scope of a report, and the sums of its offices' figures."""
 
 from __future__ import annotations
 
@@ -6,13 +6,10 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.snapshot import Directory
-from axis.directory.succession import plan_reorganisation
-from axis.directory.values import SuccessionKind, to_micros
 from axis.errors import AxisError
+from axis.services.offices.locations import get_office_snapshot
 from axis.services.reports.figures import PeriodReportLine
-from axis.services.reports.locations import find_lineage_ids, get_office_snapshot
 from axis.services.reports.scope import (
     ReportGrouping,
     ReportScope,
@@ -20,54 +17,9 @@ from axis.services.reports.scope import (
     resolve_report_scope,
 )
 from axis.services.reports.tally import TALLY_COUNT_FIELDS, PeriodTally
-from tests.support.directory import after, before, country, reform
+from tests.support.directory import after, before, country, merged, reform
 
-__all__ = ["after", "before", "country", "reform"]
-
-
-@pytest.fixture
-def merged(country: Directory, reform: datetime) -> Directory:
-    """The province H62 was merged into H44."""
-    act = OfficeReorganisation(
-        kind=SuccessionKind.MERGE,
-        old=("H62",),
-        at=to_micros(reform),
-        legal_basis="NQ 202/2025/QH15",
-        new=(SuccessorOffice(code="H44"),),
-    )
-    plan = plan_reorganisation(country, [act], source="test")
-    return country.advance(plan.change, country.version + 1)
-
-
-def test_an_office_that_ended_stands_where_it_stood_last(
-    merged: Directory, reform: datetime, before: datetime, after: datetime
-) -> None:
-    old = merged.find("H62", before)
-    assert old is not None
-    then = get_office_snapshot(merged, old.office_id, at=before)
-    assert (then.level, then.province, then.ended_on, then.successors) == (
-        "provincial",
-        "H62",
-        None,
-        (),
-    )
-    now = get_office_snapshot(merged, old.office_id, at=after)
-    assert (now.code, now.name, now.level) == (then.code, then.name, then.level)
-    assert (now.province, now.successors) == ("H62", ("H44",))
-    assert now.ended_on is not None
-    new = merged.find("H44", after)
-    assert new is not None
-    assert find_lineage_ids(merged, old.office_id) == {old.office_id, new.office_id}
-    below = list(merged.iter_all_children(old.office_id))
-    for office_id in below:
-        assert get_office_snapshot(merged, office_id, at=before).province == "H62"
-        assert get_office_snapshot(merged, office_id, at=after).province == "H44"
-    assert below
-
-
-def test_what_nobody_knows_stands_nowhere(country: Directory, before: datetime) -> None:
-    place = get_office_snapshot(country, "no-such-office", at=before)
-    assert (place.code, place.name, place.level) == ("", "no-such-office", "")
+__all__ = ["after", "before", "country", "merged", "reform"]
 
 
 @pytest.mark.parametrize("at", ["before", "after"])
