@@ -26,7 +26,7 @@ from axis.envelope.values import (
 from axis.errors import Lang, format_vietnam_time
 from axis.formats.sanitizing import to_single_line
 from axis.ledger.events import RECEIVER_ADDED, RECEIVER_HOLDER
-from axis.services.search.trace.outcome import describe_serialized_state
+from axis.services.status.outcome import describe_serialized_state
 from axis.trust.values import VerifiedSignature
 from axis.trust.weaknesses import explain_weakness, mark_sender
 

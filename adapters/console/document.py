@@ -23,25 +23,23 @@ from axis.bilingual import untranslated
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.model.status_rules import SENDER_STATUSES
 from axis.delivery.model.values import Delivery
+from axis.delivery.transport.causes import DeliveryExplanation
 from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.services.accounts.access_log import list_document_accesses
 from axis.services.accounts.console_accounts import ConsoleAccountKind
-from axis.services.ledger.checkpoints import get_latest_signature_status
-from axis.services.ledger.receipts import get_entry_receipt, get_visible_receipt
-from axis.services.packages.repair import list_possible_repairs
-from axis.services.search.trace.history import filter_history_for_office, load_document_history
-from axis.services.search.trace.outcome import describe_outcome, group_recipients
-from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS, count_state_names
-from axis.services.search.trace.timeline import PackageTimeline, TimelineEvent, build_timelines
-from axis.services.search.trace.unconfirmed import (
+from axis.services.deliveries.unconfirmed import (
     DeliveryLateness,
     compute_lateness,
     explain_unconfirmed_deliveries,
 )
-from axis.services.search.trace.waiting import DeliveryExplanation
+from axis.services.documents.history import filter_history_for_office, load_document_history
+from axis.services.ledger.checkpoints import get_latest_signature_status
+from axis.services.ledger.receipts import get_entry_receipt, get_visible_receipt
+from axis.services.packages.repair import list_possible_repairs
 from axis.services.status.documents import group_by_advice
+from axis.services.status.outcome import describe_outcome, group_recipients
 from axis.services.status.recipients import (
     OfficeCard,
     RecipientReport,
@@ -49,6 +47,8 @@ from axis.services.status.recipients import (
     create_reporter,
 )
 from axis.services.status.rows import SOME_RETURNED
+from axis.services.status.summary import MAX_DETAILED_RECEIVERS, count_state_names
+from axis.services.status.timeline import PackageTimeline, TimelineEvent, build_timelines
 from axis.trust.attachments import describe_signature, describe_status
 
 #: Maximum number of addressees listed for a circular. The others are counted and shown on request.

@@ -14,7 +14,7 @@ from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.services.audit.evidence.access import require_history_in_scope
 from axis.services.audit.evidence.create import load_evidence_history, write_evidence_file
-from axis.services.search.trace.history import filter_history_for_office
+from axis.services.documents.history import filter_history_for_office
 
 MAX_REASON_LENGTH: Final = 200
 _MAX_NAME_LENGTH: Final = 60

@@ -27,8 +27,8 @@ from axis.envelope.values import PRIORITY_LABELS
 from axis.errors import Lang
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.search.queries import DocumentStatusFilter
-from axis.services.search.trace.outcome import OUTCOME_LABELS
-from axis.services.search.trace.summary import PROGRESS_LABELS
+from axis.services.status.outcome import OUTCOME_LABELS
+from axis.services.status.summary import PROGRESS_LABELS
 
 #: A label in Vietnamese and in English, in that order.
 

@@ -24,8 +24,8 @@ from axis.plurals import MessageTemplate
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import derive_csrf_token
-from axis.services.search.trace.outcome import summarize_withdrawal
-from axis.services.search.trace.summary import name_delivery_state
+from axis.services.status.outcome import summarize_withdrawal
+from axis.services.status.summary import name_delivery_state
 
 #: The menu entries in order, each with its path and its Vietnamese and English title. An entry is
 #: shown only if the routing table lets the user open the page.

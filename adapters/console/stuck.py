@@ -41,7 +41,12 @@ from adapters.web.response import ConsoleResponse, build_download_response
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import untranslated
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
-from axis.delivery.transport.causes import DELIVERY_CAUSES, UNROUTED_CAUSES, WAITING_CAUSES
+from axis.delivery.transport.causes import (
+    DELIVERY_CAUSES,
+    UNROUTED_CAUSES,
+    WAITING_CAUSES,
+    DeliveryExplanation,
+)
 from axis.delivery.transport.operator_actions import ActionRequest
 from axis.delivery.transport.states import DeliveryState, OperatorAction
 from axis.errors import AxisError, Lang, Refusal
@@ -67,7 +72,6 @@ from axis.services.deliveries.stuck import (
 )
 from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.deliveries.totals import DeliveryGrouping
-from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.trust.roles import REQUIRED_ROLES, requires_approval
 
 #: The default page size, the maximum that can be selected on a page, and the maximum per action.

@@ -20,6 +20,7 @@ from adapters.rest.sending import load_own_package
 from axis.errors import AxisError
 from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.tiles import TileNodes
+from axis.services.documents.history import load_package_history
 from axis.services.ledger.checkpoints import (
     get_latest_checkpoint,
     get_latest_checkpoint_note,
@@ -34,8 +35,7 @@ from axis.services.ledger.receipts import (
 )
 from axis.services.ledger.signature_wait import BRIEF_WAIT_S
 from axis.services.ledger.signing import load_ledger_key
-from axis.services.search.trace.history import load_package_history
-from axis.services.search.trace.timeline import build_timelines
+from axis.services.status.timeline import build_timelines
 from axis.trust.access.values import AccessScope
 
 TEXT_MEDIA_TYPE: Final = "text/plain"

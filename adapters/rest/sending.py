@@ -42,6 +42,7 @@ from adapters.rest.schemas import (
 from axis.delivery.model.ids import derive_package_id
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError, Lang, Refusal
+from axis.services.documents.history import find_failure_reasons
 from axis.services.ledger.gaps import may_have_lost_package
 from axis.services.ledger.receipts import ReceiptPage, ReceiptsRequest
 from axis.services.packages.intake import SubmissionTicket
@@ -55,8 +56,7 @@ from axis.services.packages.results import (
     find_verdict,
     list_sent_verdicts,
 )
-from axis.services.search.trace.history import find_failure_reasons
-from axis.services.search.trace.outcome import serialize_document_state
+from axis.services.status.outcome import serialize_document_state
 from axis.structs import prepare_struct_type
 
 log = logging.getLogger(__name__)

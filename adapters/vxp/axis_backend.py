@@ -45,6 +45,7 @@ from axis.services.deliveries.mailbox import (
     find_delivery_ids_in_range,
     list_pending_page,
 )
+from axis.services.documents.history import find_failure_reasons
 from axis.services.installation.alarms import raise_alarm
 from axis.services.packages.errors import build_set_aside_refusal
 from axis.services.packages.results import (
@@ -56,7 +57,6 @@ from axis.services.packages.results import (
     list_undecided_packages,
     load_verdicts,
 )
-from axis.services.search.trace.history import find_failure_reasons
 from axis.trust.attachments import AttachmentReport, summarize_report
 from axis.trust.weaknesses import describe_package_weakness
 

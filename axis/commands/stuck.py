@@ -141,7 +141,7 @@ def _print_requests(
     as_json: bool,
 ) -> None:
     from axis.services.deliveries.stuck import list_unanswered_requests
-    from axis.services.search.trace.timeline import REQUEST_KIND_LABELS
+    from axis.services.status.timeline import REQUEST_KIND_LABELS
 
     found, names = list_unanswered_requests(
         session.engine, chosen, now=now, limit=limit and limit + 1

@@ -29,12 +29,12 @@ if TYPE_CHECKING:
 
     from axis.delivery.document_state import DocumentState
     from axis.delivery.model.values import Delivery
+    from axis.delivery.transport.causes import DeliveryExplanation
     from axis.errors import Lang
     from axis.services.search.lookup import DocumentMatches
-    from axis.services.search.trace.timeline import PackageTimeline
-    from axis.services.search.trace.waiting import DeliveryExplanation
     from axis.services.status.documents import DocumentStatus
     from axis.services.status.recipients import RecipientReporter
+    from axis.services.status.timeline import PackageTimeline
 
 
 #: Maximum number of a circular's addressees that are named for each reason.
@@ -76,9 +76,9 @@ def trace(
       axis trace VPCP-2026-00127
       axis trace 000.00.00.G22,2015/09/30,7816/VPCP-TTĐT --json
     """
-    from axis.services.search.trace.history import load_document_history
-    from axis.services.search.trace.outcome import serialize_document_state
-    from axis.services.search.trace.timeline import build_timelines
+    from axis.services.documents.history import load_document_history
+    from axis.services.status.outcome import serialize_document_state
+    from axis.services.status.timeline import build_timelines
 
     selection = session.resolver.resolve(senders=sender)
     engine, matches = session.engine, find_document(session, document, selection)
@@ -164,7 +164,7 @@ def _explain_unconfirmed(
 
     if all(delivery.state is DeliveryState.CONFIRMED for delivery in deliveries):
         return {}  # skips importing the code that explains delays
-    from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
+    from axis.services.deliveries.unconfirmed import explain_unconfirmed_deliveries
 
     return explain_unconfirmed_deliveries(engine, deliveries, now=datetime.now(UTC), lang=lang)
 
@@ -179,8 +179,8 @@ def _print_state(
     every: bool,
 ) -> None:
     """Print a document's outcome and recipients. Many recipients in one state are only counted."""
-    from axis.services.search.trace.outcome import describe_outcome, group_recipients
-    from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
+    from axis.services.status.outcome import describe_outcome, group_recipients
+    from axis.services.status.summary import MAX_DETAILED_RECEIVERS
 
     first = state.packages[0]
     print_paragraph(f"{first.sign or first.id}  {' '.join(describe_outcome(state, lang))}", out=out)
@@ -196,7 +196,7 @@ def _print_state(
 def _print_timeline(
     chapter: PackageTimeline, out: TextIO, *, lang: Lang, name_of: Callable[[str], str], every: bool
 ) -> None:
-    from axis.services.search.trace.summary import has_many_receivers, summarize_deliveries
+    from axis.services.status.summary import has_many_receivers, summarize_deliveries
     from axis.trust.attachments import describe_report
     from axis.trust.weaknesses import explain_weakness, mark_sender
 
@@ -245,8 +245,8 @@ def _print_unconfirmed_reasons(
     The addressees of a circular are grouped by reason.
     """
     from axis.delivery.transport.states import DeliveryState
-    from axis.services.search.trace.summary import has_many_receivers
-    from axis.services.search.trace.unconfirmed import compute_lateness
+    from axis.services.deliveries.unconfirmed import compute_lateness
+    from axis.services.status.summary import has_many_receivers
 
     unconfirmed = [
         delivery
@@ -369,7 +369,7 @@ def _serialize_message_fields(chapter: PackageTimeline) -> dict[str, object]:
 
 
 def _make_office_name_lookup(engine: Engine, codes: set[str]) -> Callable[[str], str]:
-    from axis.services.search.trace.history import load_office_names
+    from axis.services.documents.history import load_office_names
 
     names = load_office_names(engine, codes, at=datetime.now(UTC))
     return lambda code: f"{code} {names[code]}" if code in names else code

@@ -189,7 +189,7 @@ def test_an_unknown_cause_is_refused_with_a_suggestion(axis: Installation) -> No
 def test_a_circular_that_many_offices_lack_for_one_reason_says_it_once(
     axis: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from axis.services.search.trace import summary
+    from axis.services.status import summary
 
     first, *others = put(axis, 3, at=datetime.now(UTC), system="khac", address=H14)
     with transaction(axis.engine) as connection:

@@ -100,7 +100,8 @@ os.environ.update({settings!r})
 with contextlib.suppress(cli.AxisError):
     cli.axis.main({words.split()}, standalone_mode=False)
 # A trace of an unconfirmed document also needs these modules, its type's rules and the holidays.
-from axis.services.search.trace import summary, timeline, unconfirmed
+from axis.services.deliveries import unconfirmed
+from axis.services.status import summary, timeline
 from axis.envelope.types.registry import load_built_in_rules
 from axis.delivery.workdays import WorkdayCalendar
 load_built_in_rules()

@@ -94,6 +94,14 @@ def test_a_former_name_gives_the_object_and_names_the_new_name():
             assert found is getattr(importlib.import_module(home or path), current)
 
 
+def test_a_former_package_still_offers_the_modules_that_went_elsewhere():
+    from axis.services.search.trace import history, unconfirmed, waiting
+
+    assert history.load_document_history
+    assert unconfirmed.explain_unconfirmed_deliveries
+    assert waiting.explain_delivery
+
+
 def test_a_module_can_move_twice_with_one_new_line(monkeypatch):
     table = {
         "modules": {"axis.first": "axis.second", "axis.second": "axis.delivery.model.ids"},

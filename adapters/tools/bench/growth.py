@@ -31,7 +31,7 @@ from adapters.tools.bench.servers import BenchServers, open_bench_installation
 from adapters.tools.bench.validity import find_result_problems
 from adapters.tools.bench.work import count_records, fill_intake_queue, run_relay_workers
 from axis.services.deliveries.mailbox import list_pending_deliveries
-from axis.services.search.trace.history import load_document_history
+from axis.services.documents.history import load_document_history
 from axis.settings import RelaySettings, Settings
 from axis.store.engine import open_read_connection
 from axis.store.retention import list_purgeable_bodies

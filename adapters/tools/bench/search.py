@@ -19,9 +19,9 @@ from adapters.tools.bench.pages import measure_pages
 from adapters.tools.bench.percentiles import time_calls_ms
 from adapters.tools.bench.resource_usage import ResourceMonitor, find_server_pids
 from adapters.tools.bench.servers import temporary_database
+from axis.services.documents.history import load_document_history
 from axis.services.reports.statistics.counting import truncate_to_hour
 from axis.services.search.queries import search_documents
-from axis.services.search.trace.history import load_document_history
 from axis.store.engine import open_engine, open_read_connection, transaction
 from axis.store.migrate import upgrade_schema
 from axis.store.search import DocumentStatusFilter, SearchQuery

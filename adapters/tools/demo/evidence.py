@@ -14,12 +14,12 @@ from axis import VIETNAM_TIMEZONE
 from axis.services.audit.evidence.container import PAGE_PATH
 from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.verify import verify_evidence
+from axis.services.documents.history import load_document_history
 from axis.services.ledger.signing import get_tile_folder, load_log_signer
 from axis.services.ledger.status import LedgerStatus, get_ledger_status
 from axis.services.ledger.verification import verify_log
 from axis.services.offices.queries import load_current_directory
-from axis.services.search.trace.history import load_document_history
-from axis.services.search.trace.timeline import build_timelines
+from axis.services.status.timeline import build_timelines
 
 LEDGER_TIMEOUT_S = 120.0
 

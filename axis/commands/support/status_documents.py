@@ -17,14 +17,17 @@ from axis.commands.support.session import CommandSession
 from axis.commands.support.tables import get_output_width, lay_out_table
 from axis.commands.support.violations import print_violations, serialize_violation
 from axis.delivery.selection import Selection
-from axis.delivery.transport.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
+from axis.delivery.transport.causes import (
+    RESPONSIBLE_PARTY_NAMES,
+    DeliveryExplanation,
+    ResponsibleParty,
+)
 from axis.directory.codes import list_code_spellings
 from axis.errors import Lang
 from axis.formats.periods import describe_time
 from axis.formats.sanitizing import to_single_line
 from axis.formats.spelling import capitalize_first, get_number_key
 from axis.services.search.lookup import DocumentMatches, describe_issue
-from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.status.documents import DocumentStatus, group_by_advice
 from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
 from axis.services.status.rows import build_document_row, build_recipient_fields

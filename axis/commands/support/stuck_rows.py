@@ -14,6 +14,7 @@ from axis.delivery.model.values import Package
 from axis.delivery.transport.causes import (
     QUEUE_REJECTS_CAUSE,
     RESPONSIBLE_PARTY_NAMES,
+    DeliveryExplanation,
     ResponsibleParty,
     UnroutedCause,
 )
@@ -25,7 +26,6 @@ from axis.services.deliveries.stuck import (
     list_stuck_deliveries,
     select_unrouted,
 )
-from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.search.unrouted import UnroutedPackage
 from axis.services.status.recipients import RecipientReporter, create_reporter
 

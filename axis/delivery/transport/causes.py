@@ -53,6 +53,17 @@ class DeliveryCause:
         return self.next_vi if lang == "vi" else self.next_en
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DeliveryExplanation:
+    """The explanation of a delivery's state."""
+
+    text: str
+    owner: ResponsibleParty  #: the party that must act
+    next: str  #: what happens automatically, or what the owner can do
+    cause: str = ""  #: its code
+    summary: str = ""  #: ``text`` without the details of one system, if it has any
+
+
 class LinkCause(StrEnum):
     """What is known about a delivery over a VXP link, which has no proof from the other axis."""
 

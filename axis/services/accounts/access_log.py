@@ -21,8 +21,8 @@ from axis.errors import AxisError
 from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.admin_actions import AdminCommand, require_role
+from axis.services.documents.history import list_history_packages
 from axis.services.documents.reading import find_packages_by_id_or_name
-from axis.services.search.trace.history import list_history_packages
 from axis.store.access_log import (
     AccessLogEntry,
     build_package_filter,

@@ -15,14 +15,13 @@ import sqlalchemy as sa
 
 from axis.delivery.model.values import Package
 from axis.delivery.transport.backoff import NotificationHealth
-from axis.delivery.transport.causes import FAILURE_CAUSES
+from axis.delivery.transport.causes import FAILURE_CAUSES, DeliveryExplanation
 from axis.delivery.transport.deadlines import DeliveryDeadlines, LateThresholds
 from axis.delivery.transport.progress import DocumentProgress
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.errors import AxisError, Lang
+from axis.services.deliveries.unconfirmed import explain_unconfirmed_deliveries
 from axis.services.packages.dossier_calls import list_refused_calls
-from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
-from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
 from axis.store.delivery_counts import count_unfinished_deliveries

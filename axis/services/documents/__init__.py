@@ -1,1 +1,1 @@
-"""Load documents for an event, and save its effects."""
+"""Read documents and their histories, and load and save them for an event."""

@@ -24,10 +24,10 @@ from axis.ledger.opening import verify_entry_opening
 from axis.ledger.proof import InclusionProof
 from axis.ledger.receipt import make_receipt
 from axis.ledger.tiles import TileNodes
+from axis.services.documents.history import DocumentHistory, load_unambiguous_history
 from axis.services.installation.cache import CACHE_TTL_S
 from axis.services.ledger.log_tiles import open_log_tiles
 from axis.services.ledger.tilefolder import TileFolder
-from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
 from axis.store.checkpoints import (
     SignedCheckpoint,

@@ -20,13 +20,12 @@ from axis.delivery.model.ids import PACKAGE_ID_NAMESPACE
 from axis.delivery.model.values import Package
 from axis.delivery.national.records import HeldItem, HeldState
 from axis.delivery.selection import SelectedState, Selection
-from axis.delivery.transport.causes import UNROUTED_CAUSES, UnroutedCause
+from axis.delivery.transport.causes import UNROUTED_CAUSES, DeliveryExplanation, UnroutedCause
 from axis.delivery.transport.deadlines import LateThresholds
 from axis.delivery.transport.progress import DocumentProgress
 from axis.directory.codes import list_code_spellings
 from axis.directory.selection import OfficeSet
 from axis.errors import AxisError, Lang
-from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.settings import Settings
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import open_read_connection

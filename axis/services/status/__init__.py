@@ -1,1 +1,1 @@
-"""Tell where documents and offices stand, for ``axis status``, searches and the console."""
+"""Explain a document or an office: its current state, and the timeline that led to it."""

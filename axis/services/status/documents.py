@@ -13,7 +13,7 @@ from typing import Final
 
 from axis.bilingual import BilingualText
 from axis.delivery.selection import Selection
-from axis.delivery.transport.causes import ResponsibleParty
+from axis.delivery.transport.causes import DeliveryExplanation, ResponsibleParty
 from axis.delivery.transport.progress import DocumentProgress
 from axis.directory.selection import OfficeSet
 from axis.errors import Lang, Refusal
@@ -23,15 +23,14 @@ from axis.plurals import MessageTemplate
 from axis.services.deliveries.invariants import list_reported_violations
 from axis.services.search.lookup import DocumentMatches, get_origin
 from axis.services.search.queries import DocumentSearchResult, load_search_results
-from axis.services.search.trace.outcome import (
+from axis.services.status.outcome import (
     describe_gaps,
     describe_versions,
     summarize_withdrawal,
 )
-from axis.services.search.trace.summary import PROGRESS_LABELS
-from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
 from axis.services.status.rows import report_recipients, select_chosen
+from axis.services.status.summary import PROGRESS_LABELS
 from axis.store.documents import find_owner_ids
 from axis.store.engine import read_transaction
 from axis.store.search import SearchQuery

@@ -20,7 +20,12 @@ from axis.delivery.document_state import (
 from axis.delivery.model.document import is_update
 from axis.delivery.model.status_rules import STOPPING_CHANGE_KINDS, UNANSWERED_OUTCOMES, ChangeKind
 from axis.delivery.model.values import Delivery, Package
-from axis.delivery.transport.causes import RETURNED_CAUSE, UNANSWERED_CAUSE, ResponsibleParty
+from axis.delivery.transport.causes import (
+    RETURNED_CAUSE,
+    UNANSWERED_CAUSE,
+    DeliveryExplanation,
+    ResponsibleParty,
+)
 from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.delivery.visibility import DocumentScope
@@ -28,17 +33,17 @@ from axis.directory.reach import SystemReachability
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
 from axis.formats.periods import describe_time
+from axis.services.deliveries.explanations import explain_cause
+from axis.services.documents.history import find_failure_reasons
 from axis.services.documents.samples import RecipientSampler
 from axis.services.offices.locations import find_office_contact, get_office_snapshot
 from axis.services.search.selection import SelectionResolver
-from axis.services.search.trace.history import find_failure_reasons
-from axis.services.search.trace.outcome import (
+from axis.services.search.unrouted import UnroutedPackage
+from axis.services.status.outcome import (
     RECEPTION_LABELS,
     describe_downloads,
     describe_recipient,
 )
-from axis.services.search.trace.waiting import DeliveryExplanation, explain_cause
-from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
 from axis.store.directory import load_directory_part
 from axis.store.engine import read_transaction
@@ -135,7 +140,7 @@ class RecipientReporter:
         if not lacking:
             return reports
         # Most documents have arrived, and the code that explains delays is slow to import.
-        from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
+        from axis.services.deliveries.unconfirmed import explain_unconfirmed_deliveries
 
         why = explain_unconfirmed_deliveries(self.engine, lacking, now=self.now, lang=self.lang)
         reasons = find_failure_reasons(self.engine, lacking)

@@ -25,9 +25,9 @@ from axis.formats.writing import create_workbook, write_records, write_sheet
 from axis.services.documents.reading import derive_unchanged_state
 from axis.services.documents.samples import RecipientSampler, add_counts
 from axis.services.search.queries import DocumentSearchResult, SearchQuery
-from axis.services.search.trace.outcome import summarize_withdrawal
-from axis.services.search.trace.summary import PROGRESS_LABELS
+from axis.services.status.outcome import summarize_withdrawal
 from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
+from axis.services.status.summary import PROGRESS_LABELS
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import read_transaction
 from axis.store.recipient_samples import MAX_WHOLE_DELIVERIES

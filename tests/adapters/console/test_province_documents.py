@@ -6,7 +6,7 @@ from uuid import uuid4
 
 import pytest
 
-from axis.services.search.trace.history import load_document_history
+from axis.services.documents.history import load_document_history
 from tests.adapters.console.troubles import DIVIDED, FOREIGN_COMMUNE, SUCCESSOR, Troubles
 from tests.support.admin_console import Client, Page
 from tests.support.batch_axis import BUILDING, UNCONNECTED

@@ -14,7 +14,7 @@ import sqlalchemy as sa
 
 from adapters.console import app
 from adapters.console.pages import PAGE_ROUTES, PageRoute
-from axis.services.search.trace.history import load_document_history
+from axis.services.documents.history import load_document_history
 from axis.store.engine import transaction
 from axis.store.tables.delivery import PACKAGE
 from tests.adapters.console import troubles as data

@@ -24,7 +24,7 @@ from axis.delivery.transport.causes import ResponsibleParty
 from axis.delivery.transport.states import DeliveryState
 from axis.errors import AxisError
 from axis.ledger.events import LedgerEvent
-from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
+from axis.services.deliveries.unconfirmed import explain_unconfirmed_deliveries
 from axis.store.engine import transaction
 from axis.store.ledger import find_entry_by_id
 from axis.store.peers import find_peer_refusals, save_peer

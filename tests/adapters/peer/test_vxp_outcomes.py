@@ -24,10 +24,10 @@ from axis.envelope.values import (
 from axis.envelope.writer import describe_attachment, encode_package
 from axis.services.attachments.storage import record_stored_attachment
 from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.documents.history import find_failure_reasons
 from axis.services.packages.results import find_verdict
 from axis.services.peers.links import list_peers
-from axis.services.search.trace.history import find_failure_reasons
-from axis.services.search.trace.outcome import OUTCOME_LABELS
+from axis.services.status.outcome import OUTCOME_LABELS
 from axis.store.engine import transaction
 from axis.store.invariants import INVARIANT_QUERIES, find_invariant_violations
 from axis.store.migrate import downgrade_schema, upgrade_schema

@@ -12,10 +12,10 @@ from adapters.portal import dossiers
 from adapters.portal.packages import unwrap_call
 from adapters.portal.requests import MAX_REQUEST_BYTES
 from axis.broker.topology import INTAKE_QUEUE
+from axis.services.documents.history import load_document_history
 from axis.services.offices.changes import add_office
 from axis.services.packages.pending import PackageResubmitter
 from axis.services.search.indexing import SearchIndexer
-from axis.services.search.trace.history import load_document_history
 from axis.services.systems.credentials import list_secrets, revoke_secret
 from tests.support.commands import call
 from tests.support.gateway import EDXML

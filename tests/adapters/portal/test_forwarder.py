@@ -10,10 +10,10 @@ import pytest
 from adapters.portal.forwarder import PortalForwarder
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
+from axis.services.documents.history import find_failure_reasons, load_document_history
 from axis.services.installation.alarms import list_alarms
 from axis.services.reports.days import get_daily_report
 from axis.services.reports.periods import PeriodKind, get_period_containing
-from axis.services.search.trace.history import find_failure_reasons, load_document_history
 from tests.support.commands import call
 from tests.support.portal import (
     CITIZEN,

@@ -34,7 +34,7 @@ from axis.services.audit.manifest import ExportManifest, load_export_signer, ver
 from axis.services.audit.rows import EXPORT_COLUMNS, READABLE_COLUMNS, ExportFilter, ExportRow
 from axis.services.installation.key_files import create_notary_key, create_salt_key
 from axis.services.ledger.checkpoints import get_latest_checkpoint
-from axis.services.search.trace.timeline import TEXTS_BY_REASON
+from axis.services.status.timeline import TEXTS_BY_REASON
 from axis.settings import Settings
 from axis.store import ledger
 from axis.store.engine import open_engine, transaction

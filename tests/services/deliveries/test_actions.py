@@ -15,8 +15,8 @@ from axis.delivery.transport.operator_actions import ActionRequest
 from axis.delivery.transport.states import DeliveryState, OperatorAction
 from axis.ledger.opening import verify_entry_opening
 from axis.services.deliveries.actions import ActionResult, apply_operator_action
-from axis.services.search.trace.history import load_document_history
-from axis.services.search.trace.timeline import build_timelines
+from axis.services.documents.history import load_document_history
+from axis.services.status.timeline import build_timelines
 from axis.store.deliveries import list_package_deliveries
 from axis.store.delivery_filter import DeliveryFilter
 from axis.store.delivery_search import select_deliveries

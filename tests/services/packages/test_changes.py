@@ -35,8 +35,8 @@ from axis.services.deliveries.mailbox import (
     list_pending_deliveries,
     refuse_delivery,
 )
-from axis.services.search.trace.history import load_document_history
-from axis.services.search.trace.timeline import build_timelines
+from axis.services.documents.history import load_document_history
+from axis.services.status.timeline import build_timelines
 from axis.store.deliveries import list_package_deliveries
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction

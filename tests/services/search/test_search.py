@@ -18,10 +18,10 @@ from axis.delivery.transport.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
 from axis.errors import AxisError
 from axis.formats.spelling import extract_search_words
+from axis.services.documents.history import find_candidate_documents
 from axis.services.search import indexing
 from axis.services.search.indexing import SearchIndexer
 from axis.services.search.queries import search_documents
-from axis.services.search.trace.history import find_candidate_documents
 from axis.store import search
 from axis.store.deliveries import insert_deliveries
 from axis.store.delivery_filter import DeliveryFilter

@@ -23,12 +23,12 @@ from axis.services.deliveries.stuck import (
     list_stuck_deliveries,
     list_unanswered_requests,
 )
+from axis.services.documents.history import load_document_history, load_unambiguous_history
 from axis.services.ledger.receipts import iter_document_receipts
 from axis.services.packages.results import add_states, find_verdict
 from axis.services.retention.hold import lift_legal_hold, place_legal_hold
 from axis.services.search.queries import SearchQuery, search_documents
-from axis.services.search.trace.history import load_document_history, load_unambiguous_history
-from axis.services.search.trace.timeline import build_timelines
+from axis.services.status.timeline import build_timelines
 from axis.store.engine import transaction
 from axis.store.retention import list_purgeable_bodies
 from tests.support.batch_axis import MINISTRY, OTHER, PROVINCE, World, change_of

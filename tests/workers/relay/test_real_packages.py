@@ -16,8 +16,8 @@ from axis.services.deliveries.mailbox import (
     fetch_delivery,
     list_pending_deliveries,
 )
-from axis.services.search.trace.history import load_document_history
-from axis.services.search.trace.timeline import build_timelines
+from axis.services.documents.history import load_document_history
+from axis.services.status.timeline import build_timelines
 from tests.support.installation import SYSTEM_OF, SYSTEMS, Installation
 
 #: Documents first, then what offices say about them, as it happens in life.

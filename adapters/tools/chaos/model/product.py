@@ -38,6 +38,7 @@ from axis.services.deliveries import mailbox, stuck
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.notification import DeliveryNotifier
+from axis.services.documents.history import load_document_history
 from axis.services.offices.queries import load_current_directory
 from axis.services.packages.commit import RecordedBatch, commit_batch
 from axis.services.packages.detached_attachments import load_detached_attachments
@@ -47,7 +48,6 @@ from axis.services.packages.validation import ReferenceData, validate_package
 from axis.services.reports import tasks
 from axis.services.retention.classes import build_retention_rules
 from axis.services.retention.purge import purge_expired_bodies
-from axis.services.search.trace.history import load_document_history
 from axis.settings import RetentionSettings
 from axis.store import webhooks
 from axis.store.deliveries import mark_offered

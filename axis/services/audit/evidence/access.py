@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError
-from axis.services.search.trace.history import DocumentHistory
+from axis.services.documents.history import DocumentHistory
 
 
 def require_history_in_scope(history: DocumentHistory, scope: ProvinceScope) -> None:

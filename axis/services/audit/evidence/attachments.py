@@ -25,7 +25,7 @@ from axis.services.audit.evidence.container import (
 from axis.services.audit.evidence.contents import FileContent, PackageContents, unwrap_content
 from axis.services.audit.evidence.page import EmbeddedFiles
 from axis.services.audit.evidence.statement import AttachmentDescription, Omission
-from axis.services.search.trace.history import DocumentHistory
+from axis.services.documents.history import DocumentHistory
 from axis.store.bodies import BodyStore
 
 #: A RAR or 7z archive is delivered like any other file. All other findings can stop a delivery.

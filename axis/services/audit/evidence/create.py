@@ -51,11 +51,11 @@ from axis.services.audit.evidence.statement import (
     Omission,
 )
 from axis.services.audit.evidence.xades import sign_digests
+from axis.services.documents.history import DocumentHistory, load_unambiguous_history
 from axis.services.ledger.gaps import list_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.signing import get_log_origin, load_current_signer
 from axis.services.ledger.timestamping import request_timestamp
-from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
 from axis.store.attachments import list_file_blocks
 from axis.store.bodies import BodyStore, open_configured_body_store

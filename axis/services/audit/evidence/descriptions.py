@@ -29,9 +29,9 @@ from axis.services.audit.evidence.statement import (
     RecipientGroup,
     StatusPlacement,
 )
-from axis.services.search.trace.history import DocumentHistory
-from axis.services.search.trace.outcome import describe_outcome, describe_recipient
-from axis.services.search.trace.timeline import (
+from axis.services.documents.history import DocumentHistory
+from axis.services.status.outcome import describe_outcome, describe_recipient
+from axis.services.status.timeline import (
     EVENT_TEXTS,
     REQUEST_KIND_LABELS,
     TEXTS_BY_REASON,

@@ -17,10 +17,10 @@ from axis.ledger.events import LedgerEvent
 from axis.ledger.note import VerifierKey
 from axis.services.certificates.trust_source import open_trust_source
 from axis.services.certificates.trust_statement import collect_ocsp_responses
+from axis.services.documents.history import DocumentHistory
 from axis.services.ledger.cosigning import parse_witness
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.timestamping import load_timestamp_roots
-from axis.services.search.trace.history import DocumentHistory
 from axis.settings import Settings
 from axis.store.attachments import read_report_files
 from axis.store.checkpoints import (

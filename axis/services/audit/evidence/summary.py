@@ -25,8 +25,8 @@ from axis.services.audit.evidence.statement import (
     PackageDescription,
 )
 from axis.services.audit.evidence.verify import EvidenceVerification
-from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
-from axis.services.search.trace.timeline import TEXTS_BY_REASON
+from axis.services.status.summary import MAX_DETAILED_RECEIVERS
+from axis.services.status.timeline import TEXTS_BY_REASON
 from axis.trust.attachments import describe_signature, translate_status
 from axis.trust.weaknesses import mark_sender
 

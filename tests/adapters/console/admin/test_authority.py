@@ -17,8 +17,8 @@ from axis.services.accounts.console_accounts import reset_account
 from axis.services.accounts.os_account import get_os_account
 from axis.services.attachments.inspection.quarantine import block_file
 from axis.services.deliveries.actions import apply_operator_action
+from axis.services.documents.history import load_document_history
 from axis.services.offices.queries import load_current_directory
-from axis.services.search.trace.history import load_document_history
 from axis.services.systems.enrollment.request import compute_key_fingerprint
 from axis.store.tables.administrators import ADMINISTRATOR
 from axis.trust.effects import ChangeEffect

@@ -5,7 +5,7 @@ from itertools import combinations, product
 import pytest
 
 from adapters.tools.chaos.model.vxp.province import DEPARTMENT, WARD
-from axis.services.search.trace.outcome import describe_outcome
+from axis.services.status.outcome import describe_outcome
 from tests.adapters.tools.chaos.moved_sender import WITHDRAWALS, check_story, read_state, run_story
 
 

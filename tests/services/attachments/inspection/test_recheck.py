@@ -7,7 +7,7 @@ from msgspec import structs
 
 from adapters.tools.signed_pdfs import create_pdf, resave_pdf, sign_pdf
 from axis.services.attachments.inspection.pdf_process import PdfReaderProcess
-from axis.services.search.trace.history import load_document_history
+from axis.services.documents.history import load_document_history
 from axis.trust.pdf.values import SignatureReason
 from axis.trust.pki import KeyKind, issue_certificate
 from tests.support.attachments import build_package, check_all

@@ -10,10 +10,11 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.model.values import Delivery
+from axis.delivery.transport.causes import DeliveryExplanation
 from axis.delivery.transport.deadlines import DeliveryDeadlines
 from axis.delivery.transport.states import FINAL_STATES
 from axis.errors import Lang
-from axis.services.search.trace.waiting import DeliveryExplanation, explain_delivery
+from axis.services.deliveries.explanations import explain_delivery
 from axis.settings import Settings
 from axis.store.delivery_search import select_unreported_failures
 from axis.store.engine import transaction

@@ -13,7 +13,7 @@ from axis.delivery.transport.causes import OUTCOME_CAUSES
 from axis.delivery.transport.progress import DocumentProgress
 from axis.delivery.transport.states import DeliveryState
 from axis.errors import Lang
-from axis.services.search.trace.timeline import PackageTimeline
+from axis.services.status.timeline import PackageTimeline
 
 #: Packages to more offices than this are summarised.
 MAX_DETAILED_RECEIVERS: Final = 12

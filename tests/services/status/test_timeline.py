@@ -18,15 +18,15 @@ from axis.delivery.visibility import DocumentScope
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
 from axis.services.deliveries.reminders import KIND_DUE_SOON, KIND_ESCALATE, KIND_REMIND
-from axis.services.retention.hold import place_legal_hold
-from axis.services.search.trace.history import (
+from axis.services.documents.history import (
     filter_history_for_office,
     find_candidate_documents,
     load_document_history,
     load_unambiguous_history,
 )
-from axis.services.search.trace.summary import has_many_receivers, summarize_deliveries
-from axis.services.search.trace.timeline import EVENT_TEXTS, REMINDER_TEXTS, build_timelines
+from axis.services.retention.hold import place_legal_hold
+from axis.services.status.summary import has_many_receivers, summarize_deliveries
+from axis.services.status.timeline import EVENT_TEXTS, REMINDER_TEXTS, build_timelines
 from axis.store.directory import find_office_names
 from axis.store.engine import transaction
 from axis.store.packages import insert_packages

@@ -32,13 +32,13 @@ from axis.errors import Lang
 from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
 from axis.ledger.opening import verify_entry_opening
-from axis.services.search.trace.descriptions import (
+from axis.services.documents.history import DocumentHistory
+from axis.services.status.descriptions import (
     MessageField,
     format_message_title,
     get_type_title,
     list_message_fields,
 )
-from axis.services.search.trace.history import DocumentHistory
 from axis.store.detached_attachments import PackageAttachmentRecord
 from axis.store.messages import MessageRecord
 from axis.trust.attachments import AttachmentReport

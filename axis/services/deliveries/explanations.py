@@ -6,7 +6,7 @@ derived from the delivery's state and from the health of the receiving system.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
@@ -24,6 +24,7 @@ from axis.delivery.transport.causes import (
     RETURNED_CAUSE,
     UNREPORTED_FAILURE_CAUSE,
     WAITING_CAUSES,
+    DeliveryExplanation,
     LinkCause,
     ResponsibleParty,
 )
@@ -32,17 +33,6 @@ from axis.directory.reach import LastSystemActivity
 from axis.directory.values import QUEUED_RECEIVE_METHODS, System
 from axis.errors import Lang
 from axis.store.peers import PeerRecord, PeerRefusalRecord
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class DeliveryExplanation:
-    """The explanation of a delivery's state."""
-
-    text: str
-    owner: ResponsibleParty  #: the party that must act
-    next: str  #: what happens automatically, or what the owner can do
-    cause: str = ""  #: its code
-    summary: str = ""  #: ``text`` without the details of one system, if it has any
 
 
 def explain_cause(code: str, lang: Lang) -> DeliveryExplanation:

@@ -1,1 +1,0 @@
-"""Describe the complete history of a document in plain language, based on the ledger."""
