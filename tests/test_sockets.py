@@ -11,7 +11,7 @@ import pytest
 from starlette.applications import Starlette
 
 from adapters.gateway.serve import serve_asgi_apps
-from adapters.tools.chaos.proxy import FaultInjectingProxy
+from adapters.tools.proxy import FaultInjectingProxy
 from axis.sections import MetricSettings
 from axis.settings import GatewaySettings, Settings
 from axis.workers.serve.metrics import start_metrics_server

@@ -16,7 +16,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from adapters.tools.chaos.installation import SoakInstallation
-from adapters.tools.chaos.proxy import FaultInjectingProxy, ProxyMode
+from adapters.tools.proxy import FaultInjectingProxy, ProxyMode
 from axis.errors import AxisError
 from axis.services.installation.resources import open_body_store, open_sealer
 from axis.store.alarms import select_alarms

@@ -13,7 +13,7 @@ from uuid import UUID
 import aio_pika
 from aio_pika.abc import AbstractIncomingMessage
 
-from adapters.tools.demo.channel_amqp import DemoAmqpClient
+from adapters.tools.amqp_client import DemoAmqpClient
 
 #: A request without a response after this time is repeated on a new connection.
 _RESPONSE_TIMEOUT_S: Final = 5.0

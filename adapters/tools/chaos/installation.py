@@ -14,7 +14,6 @@ import sqlalchemy as sa
 
 from adapters import processes as adapter_processes
 from adapters.tools.chaos.endpoint import SimulatedWebhookEndpoint
-from adapters.tools.chaos.proxy import FaultInjectingProxy
 from adapters.tools.chaos.reform import COMMUNES, ReorganisationSimulator
 from adapters.tools.country import (
     ConnectedSystem,
@@ -23,6 +22,7 @@ from adapters.tools.country import (
     populate_directory,
     read_signer,
 )
+from adapters.tools.proxy import FaultInjectingProxy
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.directory.values import ReceiveMethod
 from axis.operations.embedded.ports import find_free_ports

@@ -26,7 +26,7 @@ from adapters.tools.chaos.installation import (
 )
 from adapters.tools.chaos.offices import ChaosOfficeSimulator
 from adapters.tools.chaos.packages import SYSTEM_BY_CODE
-from adapters.tools.chaos.proxy import ProxyMode
+from adapters.tools.proxy import ProxyMode
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.queues import read_queue_counts, take_message
 from axis.broker.topology import (

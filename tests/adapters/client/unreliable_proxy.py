@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from adapters.tools.chaos.proxy import FaultInjectingProxy
+from adapters.tools.proxy import FaultInjectingProxy
 
 _REQUEST = re.compile(rb"[A-Z]+ (/\S*) HTTP/1\.1\r\n")
 

@@ -14,7 +14,7 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
-from adapters.tools.chaos.proxy import FaultInjectingProxy
+from adapters.tools.proxy import FaultInjectingProxy
 from adapters.tools.signed_pdfs import create_pdf
 from axis import __version__
 from tests.adapters.agent.commands import UNSERVED, call, config, listed

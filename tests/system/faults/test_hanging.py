@@ -24,7 +24,7 @@ import psycopg
 import pytest
 from msgspec.structs import replace
 
-from adapters.tools.chaos.proxy import FaultInjectingProxy, ProxyMode
+from adapters.tools.proxy import FaultInjectingProxy, ProxyMode
 from axis.operations.embedded.ports import find_free_ports
 from axis.store.tables import METADATA
 from tests.support.agent import open_office

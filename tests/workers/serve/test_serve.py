@@ -19,7 +19,7 @@ from click.testing import CliRunner
 import cli
 from adapters import processes
 from adapters.amqp.management import RabbitManagementClient
-from adapters.tools.chaos.proxy import FaultInjectingProxy, ProxyMode
+from adapters.tools.proxy import FaultInjectingProxy, ProxyMode
 from axis.commands.serve import _avoid_default_port_conflict
 from axis.operations.embedded.errors import NoRabbitMQError
 from axis.operations.embedded.ports import find_free_ports

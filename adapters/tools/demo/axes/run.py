@@ -10,7 +10,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from adapters.tools.chaos.proxy import FaultInjectingProxy
 from adapters.tools.demo.axes.clients import open_office_clients
 from adapters.tools.demo.axes.side import PeeredDemoAxis
 from adapters.tools.demo.axes.steps import TwoAxesDemo
@@ -18,6 +17,7 @@ from adapters.tools.demo.country import GOVERNMENT_OFFICE, SYSTEMS
 from adapters.tools.demo.evidence import show_history, verify_ledger
 from adapters.tools.demo.sample_packages import SamplePackageBuilder
 from adapters.tools.demo.steps import DemoReporter
+from adapters.tools.proxy import FaultInjectingProxy
 from axis.errors import Lang
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 

@@ -9,12 +9,12 @@ from dataclasses import dataclass
 from typing import Final
 
 from adapters.client.values import Receipt, Received, Submission
-from adapters.tools.chaos.proxy import FaultInjectingProxy, ProxyMode
 from adapters.tools.demo.axes.clients import OfficeClients, wait_until
 from adapters.tools.demo.axes.side import PeeredDemoAxis
 from adapters.tools.demo.country import COMMUNES, GOVERNMENT_OFFICE, PROVINCE
 from adapters.tools.demo.sample_packages import SamplePackage, SamplePackageBuilder
 from adapters.tools.demo.steps import DemoReporter
+from adapters.tools.proxy import FaultInjectingProxy, ProxyMode
 from axis.envelope.values import DocumentEnvelope, DocumentNumber, StatusCode, StatusEnvelope
 from axis.ledger.events import LedgerEvent
 

@@ -21,8 +21,8 @@ from msgspec.structs import replace
 from adapters.client import Client, Delivery, ProblemError, Received, Trust, UnreachableError
 from adapters.client.errors import ReceiptPendingError
 from adapters.client.statuses import build_status_package
+from adapters.tools.amqp_client import DemoAmqpClient
 from adapters.tools.country import read_signer
-from adapters.tools.demo.channel_amqp import DemoAmqpClient
 from adapters.tools.demo.country import GOVERNMENT_OFFICE, PROVINCE
 from adapters.tools.documents import build_document_envelope
 from adapters.tools.ready.connecting import build_account_url
