@@ -16,16 +16,17 @@ from datetime import date
 from ipaddress import ip_network
 from pathlib import Path
 from typing import Annotated, Any, Final
-from urllib.parse import quote, urlsplit
+from urllib.parse import parse_qs, quote, urlsplit
 
 import msgspec
 from msgspec import Meta
+from msgspec.structs import replace
 
-from axis.drill import ORIGIN_PREFIX, isolate_if_drill
+from axis.drill import BROKER_NAME, MARKER_FILE, ORIGIN_PREFIX, DrillMarker
 from axis.errors import AxisError
 from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
 from axis.privileges import act_as_owner
-from axis.proxy import parse_proxy_setting
+from axis.proxy import ISOLATION, is_loopback_host, parse_proxy_setting
 from axis.sections import (
     PUNCTUATION,
     URL_SEPARATOR,
@@ -555,3 +556,79 @@ class _ListVariable(msgspec.Struct):
     """A wrapper for parsing a list value from an environment variable."""
 
     value: tuple[str, ...]
+
+
+_DRILL_NOTICE: Final = (
+    "BẢN DIỄN TẬP KHÔI PHỤC, không phải Trục chính thức. RESTORE DRILL, not production."
+)
+
+
+def isolate_if_drill(settings: Settings) -> Settings:
+    """Return the settings that apply to a home, and isolate this process if it is a drill."""
+    if not os.path.lexists(path := settings.path(MARKER_FILE)):
+        ISOLATION.clear()
+        return settings
+    ISOLATION.set()
+    try:
+        with act_as_owner(path):
+            marker = msgspec.json.decode(path.read_bytes())
+        return build_drill_settings(settings, DrillMarker(**marker))
+    except (OSError, TypeError, ValueError) as error:
+        raise AxisError("settings.invalid", source=str(path), reason=str(error)) from error
+
+
+def build_drill_settings(settings: Settings, marker: DrillMarker) -> Settings:
+    """Replace production's signing keys, its servers, and the folders that it may share."""
+    broker, management = settings.amqp.url, settings.hub.management
+    if broker == marker.production_broker or not _is_local(broker):
+        password = quote(marker.broker_password, safe="")
+        broker = f"amqp://{BROKER_NAME}:{password}@127.0.0.1:5672/{BROKER_NAME}"
+        management = ""
+    clamd, schedule = settings.attachments.clamd, settings.reports.schedule
+    changes: dict[str, dict[str, Any]] = {
+        "database": {"url": _localize_database(settings.database.url)},
+        "amqp": {"url": broker},
+        "hub": {"management": management if _is_local(management) else "", "prefix": "drill-"},
+        "bodies": {"path": "bodies", "url": "", "credentials": ""},
+        "backup": {"path": ""},
+        "notary": {
+            "origin": ORIGIN_PREFIX + settings.notary.origin.removeprefix(ORIGIN_PREFIX),
+            "key": "drill.key",
+            "previous_key": "",
+            "tiles": "ledger",
+            "witnesses": (),
+            "witness_quorum": 0,
+            "tsa_url": "",
+        },
+        "courier": {"key": "drill-courier.key"},
+        "witness": {"key": "drill-witness.key", "records": "witness.db"},
+        "evidence": {"key": "", "certificate": ""},
+        "audit": {"key": "", "database_url": "", "role": ""},
+        "trust": {"authority": "", "crl_urls": (), "ocsp_urls": ()},
+        "attachments": {"clamd": clamd if _is_local(f"//{clamd}") else ""},
+        "gateway": {"limits_store": "memory://"},
+        "alerts": {"webhooks": (), "heartbeat": ""},
+        "telemetry": {"endpoint": ""},
+        "metrics": {"folder": "metrics"},
+        "reports": {"schedule": tuple(replace(r, folder="reports", mail_to=()) for r in schedule)},
+        "console": {"notice": _DRILL_NOTICE, "openid_issuer": ""},
+    }
+    sections = {name: replace(getattr(settings, name), **new) for name, new in changes.items()}
+    return replace(settings, **sections)
+
+
+def _is_local(url: str) -> bool:
+    """Return whether a URL names only this machine, by a loopback address or a socket."""
+    parts = urlsplit(url)
+    query = parse_qs(parts.query)
+    named = [parts.netloc.rpartition("@")[2], *query.get("host", ()), *query.get("hostaddr", ())]
+    hosts = (urlsplit(f"//{host}").hostname for host in ",".join(named).split(","))
+    return "service" not in query and all(not host or is_loopback_host(host) for host in hosts)
+
+
+def _localize_database(url: str) -> str:
+    if url.startswith("sqlite"):
+        return "sqlite:///axis.db"
+    parts = urlsplit(url)
+    account = "".join(parts.netloc.rpartition("@")[:2])
+    return url if _is_local(url) else f"postgresql://{account}127.0.0.1:5432{parts.path}"

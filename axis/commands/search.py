@@ -15,11 +15,7 @@ import click
 from axis import VIETNAM_TIMEZONE
 from axis.commands.support.authorization import log_rows
 from axis.commands.support.dates import add_period_options
-from axis.commands.support.documents import (
-    print_unread_count,
-    replace_file_by_digest,
-    split_document_names,
-)
+from axis.commands.support.documents import print_unread_count, split_document_names
 from axis.commands.support.file_formats import (
     ROW_FILE_FORMATS,
     choose_file_format,
@@ -45,6 +41,7 @@ from axis.commands.support.output import (
     print_rows,
     print_table,
 )
+from axis.commands.support.selection import replace_file_by_digest
 from axis.commands.support.tables import get_output_width
 from axis.errors import AxisError, FaultCategory
 

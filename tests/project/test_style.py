@@ -26,9 +26,11 @@ def test_every_module_has_a_docstring():
     assert [name for name in _code() if not (CHECKOUT / name).read_text().startswith('"""')] == []
 
 
-def test_the_adapters_have_no_import_cycle():
+def test_no_modules_import_each_other_in_a_cycle():
     """Imports inside functions count, and so do those for types, which import-linter ignores."""
-    graph = grimp.build_graph("adapters", cache_dir=None)
+    graph = grimp.build_graph("axis", "adapters", cache_dir=None)
+    # The root package installs the alias hook, which imports a former name's module on demand.
+    graph.remove_import(importer="axis", imported="axis._moved")
     imports = {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
     assert any(imports.values())
     TopologicalSorter(imports).prepare()  # its CycleError names the modules

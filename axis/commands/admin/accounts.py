@@ -225,7 +225,7 @@ def acts(
       axis admin acts --by nam --command cert --json
     """
     from axis.bilingual import BilingualText
-    from axis.commands.support.documents import replace_file_by_digest
+    from axis.commands.support.selection import replace_file_by_digest
     from axis.services.accounts.action_objects import add_missing_objects
     from axis.services.accounts.action_search import find_admin_actions
     from axis.services.accounts.action_texts import describe_admin_action

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from axis.commands.support.dates import add_period_options
-from axis.commands.support.documents import replace_file_by_digest
 from axis.commands.support.filters import echo_selection, filter_option
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import required_reason_option
@@ -21,6 +20,7 @@ from axis.commands.support.output import (
     iter_limited,
     print_rows,
 )
+from axis.commands.support.selection import replace_file_by_digest
 from axis.commands.support.session import CommandSession
 from axis.plurals import inflect_counts
 

@@ -164,7 +164,7 @@ def export(session: CommandSession, /, folder: Path, **words: Any) -> None:
 
 def _resolve_filter(session: CommandSession, words: dict[str, Any], now: datetime) -> ExportFilter:
     from axis.commands.office.directory import parse_time_option
-    from axis.commands.support.documents import replace_file_by_digest
+    from axis.commands.support.selection import replace_file_by_digest
     from axis.services.audit.selection import resolve_export_filter
     from axis.services.search.selection import SelectionResolver
 

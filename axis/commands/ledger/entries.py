@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
-from uuid import UUID
 
 import click
 
@@ -20,8 +19,8 @@ from axis.commands.support.output import (
     print_rows,
     print_table,
 )
+from axis.commands.support.selection import parse_entry_reference
 from axis.commands.support.session import CommandSession
-from axis.errors import AxisError
 
 if TYPE_CHECKING:
     from axis.ledger.entry import StoredLedgerEntry
@@ -130,15 +129,3 @@ def _omit_unset_fields(*fields: tuple[str, object]) -> Iterator[tuple[str, objec
     from msgspec import UNSET
 
     return ((name, value) for name, value in fields if value is not UNSET)
-
-
-def parse_entry_reference(name: str) -> int | UUID:
-    """Parse a command-line argument as the index or the id of a ledger entry.
-
-    Raises:
-        AxisError: ``ledger.unknown``: the argument is neither an index nor an id.
-    """
-    try:
-        return int(name) if name.isdecimal() and len(name) < 19 else UUID(name)
-    except ValueError as error:
-        raise AxisError("ledger.unknown", name=name) from error

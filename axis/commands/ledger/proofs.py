@@ -9,7 +9,6 @@ from uuid import UUID
 
 import click
 
-from axis.commands.ledger.entries import parse_entry_reference
 from axis.commands.support.ledger_files import (
     get_local_verifier_key,
     load_verifier_key,
@@ -21,6 +20,7 @@ from axis.commands.support.ledger_files import (
 )
 from axis.commands.support.output import json_option, print_json_object, print_message, print_result
 from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import parse_entry_reference
 from axis.commands.support.session import CommandSession
 from axis.durable import write_output_file
 from axis.errors import AxisError

@@ -221,7 +221,7 @@ def _build_access(context: click.Context, command_path: str, why: str | None) ->
     names, document = (document, None) if isinstance(document, tuple) else ((), document)
     entry = None
     if "entry" in given:
-        from axis.commands.ledger.entries import parse_entry_reference
+        from axis.commands.support.selection import parse_entry_reference
 
         entry = parse_entry_reference(given["entry"])
     return DocumentAccess(

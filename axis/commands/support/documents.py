@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import os
 from collections.abc import Sequence
 from dataclasses import replace
@@ -13,6 +12,7 @@ import click
 from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.language import translate
 from axis.commands.support.output import is_table_output, print_line, print_message, print_paragraph
+from axis.commands.support.selection import replace_file_by_digest
 from axis.errors import AxisError
 from axis.formats import lists
 from axis.formats.periods import describe_time
@@ -27,14 +27,6 @@ if TYPE_CHECKING:
 def split_document_names(words: Sequence[str]) -> list[str]:
     """Return several names if the arguments are numbers or files, and else one text."""
     return lists.split_document_names(words, os.path.isfile)
-
-
-def replace_file_by_digest(name: str) -> str:
-    """Return the digest of the file that a name stands for, or else the name."""
-    if not os.path.isfile(name) or name.isdecimal():  # noqa: PTH113  Path raises for a long name
-        return name
-    with open(name, "rb") as file:  # noqa: PTH123
-        return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def find_document(

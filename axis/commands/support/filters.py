@@ -12,7 +12,7 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import add_limit_option, is_table_output, print_paragraph
-from axis.commands.support.selection import DurationParamType
+from axis.commands.support.selection import DurationParamType, replace_file_by_digest
 from axis.delivery.transport.causes import SELECTABLE_CAUSES
 from axis.errors import AxisError
 
@@ -239,7 +239,6 @@ def build_delivery_filter(
     Raises:
         AxisError: a value names nothing, or is ambiguous for an action.
     """
-    from axis.commands.support.documents import replace_file_by_digest
     from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds
 
     resolver = replace(session.resolver, is_for_action=True) if is_for_action else session.resolver

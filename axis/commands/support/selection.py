@@ -1,7 +1,9 @@
-"""Click parameter types and callbacks for ids, durations, levels, systems and message types."""
+"""Parse arguments that name ids, files, durations, levels, systems and message types."""
 
 from __future__ import annotations
 
+import hashlib
+import os
 import re
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Final
@@ -163,3 +165,23 @@ def validate_message_type_option(
 
         describe_message_type(session.engine, value)
     return value
+
+
+def parse_entry_reference(name: str) -> int | UUID:
+    """Parse a command-line argument as the index or the id of a ledger entry.
+
+    Raises:
+        AxisError: ``ledger.unknown``: the argument is neither an index nor an id.
+    """
+    try:
+        return int(name) if name.isdecimal() and len(name) < 19 else UUID(name)
+    except ValueError as error:
+        raise AxisError("ledger.unknown", name=name) from error
+
+
+def replace_file_by_digest(name: str) -> str:
+    """Return the digest of the file that a name stands for, or else the name."""
+    if not os.path.isfile(name) or name.isdecimal():  # noqa: PTH113  Path raises for a long name
+        return name
+    with open(name, "rb") as file:  # noqa: PTH123
+        return hashlib.file_digest(file, "sha256").hexdigest()

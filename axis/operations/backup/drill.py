@@ -14,7 +14,7 @@ from pathlib import Path
 import msgspec
 import sqlalchemy as sa
 
-from axis.drill import DRILL_RECORD, MARKER_FILE, DrillMarker, isolate_if_drill
+from axis.drill import DRILL_RECORD, MARKER_FILE, DrillMarker
 from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.backup.folder import (
@@ -26,7 +26,7 @@ from axis.operations.backup.folder import (
 from axis.privileges import act_as
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.signing import load_named_signer
-from axis.settings import Settings
+from axis.settings import Settings, isolate_if_drill
 from axis.store.access import select_client_certificates, select_secrets, select_tokens
 from axis.store.checkpoints import KeyRecord, insert_key_record
 from axis.store.engine import transaction

@@ -25,7 +25,7 @@ from axis.privileges import act_as, can_replace, find_owner, get_account, hand_o
 from axis.settings import Settings
 
 if TYPE_CHECKING:
-    from axis.operations.backup.versions import RecoveryKey
+    from pyrage.x25519 import Identity
 
 ROOT_ACCOUNT: Final = pwd.getpwuid(0)
 SECRET_PATTERNS: Final = ("*.key", "*.key.*", "*.secret")
@@ -120,7 +120,7 @@ class BackupFolder:
         self.service = service or find_owner(home) or find_account(owner)
         self.database_account = self.service if self.sqlite else find_account("postgres")
         self.config: Path | None = None  #: the settings file, beside which secrets are restored
-        self.recovery_key: RecoveryKey | None = None  #: set for a restore
+        self.recovery_key: Identity | None = None  #: set for a restore
 
     def require_separate(self, path: Path) -> None:
         """Raise ``settings.unprotected`` if the service could replace a folder of PostgreSQL."""

@@ -15,7 +15,7 @@ from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
-from axis.drill import DrillMarker, build_drill_settings
+from axis.drill import DrillMarker
 from axis.durable import create_folder, sync_folder, write_durably
 from axis.errors import AxisError
 from axis.operations.backup import confirmation, files
@@ -41,7 +41,13 @@ from axis.services.installation.resources import open_body_store, upgrade_databa
 from axis.services.ledger.divergence import DIVERGENCE_RECORD, Divergence, read_divergence
 from axis.services.ledger.signing import get_signer_state_folder
 from axis.services.recovery.stop import record_restore
-from axis.settings import Settings, list_settings_variables, load_settings, parse_settings
+from axis.settings import (
+    Settings,
+    build_drill_settings,
+    list_settings_variables,
+    load_settings,
+    parse_settings,
+)
 from axis.store.engine import open_read_connection
 from axis.store.ledger import find_log_size
 from axis.store.retention import iter_content_digests
