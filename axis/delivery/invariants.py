@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from enum import StrEnum
 from typing import Final
 from uuid import UUID
 
 from axis.bilingual import BilingualText
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.model.document import Document
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
@@ -32,22 +32,6 @@ CORRECTION_TIME: Final = timedelta(minutes=5)
 
 _HANDED_OVER_STATES: Final = frozenset({DeliveryState.FETCHED, DeliveryState.CONFIRMED})
 _ANSWER_OUTCOMES: Final = {"15": ChangeOutcome.AGREED, "16": ChangeOutcome.REFUSED}
-
-
-class DeliveryInvariant(StrEnum):
-    """A promise that holds for every document and office."""
-
-    ARRIVAL = "arrival"
-    RIGHT_OFFICE = "right-office"
-    ONCE = "once"
-    ORDER = "order"
-    RECALL_STOPS = "recall-stops"
-    RECALL_REACHES = "recall-reaches"
-    ABLE_TO_ACT = "able-to-act"
-    TRUE_RECEPTION = "true-reception"
-    TRUE_ANSWERS = "true-answers"
-    TRUE_INTENT = "true-intent"
-    REST = "rest"
 
 
 INVARIANT_LABELS: Final[Mapping[DeliveryInvariant, BilingualText]] = {

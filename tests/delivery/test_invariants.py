@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 from msgspec import structs
 
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.invariants import (
     CORRECTION_TIME,
     INVARIANT_LABELS,
-    DeliveryInvariant,
     find_violations,
 )
 from axis.delivery.model.status_rules import ChangeOutcome

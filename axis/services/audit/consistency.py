@@ -30,7 +30,7 @@ import sqlalchemy as sa
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.queues import read_queue_counts
 from axis.broker.topology import PARKED_QUEUE, UNROUTED_QUEUE, declare_topology
-from axis.delivery.invariants import DeliveryInvariant
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.errors import Refusal
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent

@@ -18,10 +18,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.invariants import (
     CORRECTION_TIME,
     INVARIANT_LABELS,
-    DeliveryInvariant,
     InvariantViolation,
     find_violations,
 )

@@ -8,9 +8,10 @@ from typing import Final
 
 from adapters.tools.chaos.model import product
 from adapters.tools.chaos.model.diary import Diary
-from adapters.tools.chaos.model.oracle import DeliveryInvariant, judge_entry, judge_rest
+from adapters.tools.chaos.model.oracle import judge_entry, judge_rest
 from adapters.tools.chaos.model.readers import read_sender_view
 from adapters.tools.chaos.model.world import WEBHOOK_SYSTEM, ModelSimulation
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.transport.states import DeliveryState
 
 NO_CRASH_INVARIANT: Final = DeliveryInvariant.REST

@@ -9,30 +9,13 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
-from enum import StrEnum
 from typing import Final, NamedTuple
 
 from adapters.tools.chaos.model.country import OFFICE_LABELS, REMOTE_BRANCH, REMOTE_OFFICE
 from adapters.tools.chaos.model.diary import Diary, DiaryAct, DiaryEntry
 from adapters.tools.chaos.model.intent import TEXTS, DocumentIntent, get_arrival, read_intents
 from adapters.tools.chaos.model.packages import DETACHED_PACKAGE, get_sender
-
-
-class DeliveryInvariant(StrEnum):
-    """The invariants of the delivery reference, under their names in reports."""
-
-    ARRIVAL = "Arrival"
-    RIGHT_OFFICE = "Right office"
-    ONCE = "Once"
-    ORDER = "Order"
-    RECALL_STOPS = "Recall stops"
-    RECALL_REACHES = "Recall reaches"
-    ABLE_TO_ACT = "Able to act"
-    TRUE_RECEPTION = "True reception"
-    TRUE_ANSWERS = "True answers"
-    TRUE_INTENT = "True intent"
-    REST = "Rest"
-
+from axis.delivery.invariant_names import DeliveryInvariant
 
 Findings = Iterator[tuple[DeliveryInvariant, str]]
 

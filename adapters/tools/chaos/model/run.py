@@ -24,6 +24,7 @@ from adapters.tools.chaos.model.vxp.province import SimulatedProvince, open_prov
 from adapters.tools.chaos.model.vxp.walks import replay_link_walk, run_link_walk, shrink_link_walk
 from adapters.tools.chaos.model.walks import replay_walk, run_random_walk, shrink_walk
 from adapters.tools.chaos.model.world import ModelSimulation
+from axis.delivery.invariant_names import DeliveryInvariant
 
 #: Maximum number of events in two combined scenarios. Each extra event multiplies the time.
 MAX_EVENTS: Final = 9
@@ -44,8 +45,11 @@ class ViolationReport:
     seed: int | None = None  #: seed of the random walk
 
     def to_json(self) -> dict[str, object]:
-        """Return the report as JSON."""
-        return {name: getattr(self, name) for name in self.__slots__}
+        """Return the report as JSON, with a delivery invariant written like "Right office"."""
+        report = {name: getattr(self, name) for name in self.__slots__}
+        if isinstance(self.promise, DeliveryInvariant):
+            report["promise"] = self.promise.replace("-", " ").capitalize()
+        return report
 
 
 @dataclass(slots=True)

@@ -20,7 +20,6 @@ from adapters.tools.chaos.model.events import (
 )
 from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
 from adapters.tools.chaos.model.invariants import ModelViolation, audit_consistency
-from adapters.tools.chaos.model.oracle import DeliveryInvariant
 from adapters.tools.chaos.model.running import QueuedSimulation
 from adapters.tools.chaos.model.shrinking import shrink_sequence
 from adapters.tools.chaos.model.steps import (
@@ -29,6 +28,7 @@ from adapters.tools.chaos.model.steps import (
     execute_event,
 )
 from adapters.tools.chaos.model.world import ModelSimulation
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.transport.states import OPEN_STATES
 
 DELIVERY_INVARIANT: Final = DeliveryInvariant.ARRIVAL

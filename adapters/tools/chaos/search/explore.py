@@ -13,6 +13,7 @@ from adapters.tools.chaos.search.memory import MemoryAxis
 from adapters.tools.chaos.search.oracle import BrokenInvariantError
 from adapters.tools.chaos.search.papers import LETTER, PAPERS
 from adapters.tools.chaos.search.scene import ImpossibleEventError
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.errors import AxisError
 
 #: The events that only systems with one DocumentId for a letter and its changes cause.
@@ -143,5 +144,5 @@ def replay_history(events: Iterable[str], history: History | None = None) -> Cou
 
 def _describe(error: BrokenInvariantError | AxisError, history: tuple[str, ...]) -> Counterexample:
     if isinstance(error, AxisError):
-        return Counterexample("rest", f"an event fails with {error.code}", history)
+        return Counterexample(DeliveryInvariant.REST, f"an event fails with {error.code}", history)
     return Counterexample(error.invariant, error.what, history)

@@ -27,6 +27,7 @@ from adapters.tools.chaos.search.papers import (
 from adapters.tools.chaos.search.scene import LABELS, NAMES
 from adapters.tools.chaos.search.sender import SenderEvents
 from axis.delivery.document_state import derive_document_state
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.transport.states import (
     FINAL_STATES,
     DeliveryEvent,
@@ -74,7 +75,7 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
         if not event.endswith(("takes", "fetches")):
             at = self.now + timedelta(seconds=1)
             has_rested = self.axis.run_scheduler(at, after_revocation=event == "revoke")
-            require(has_rested, "rest", "the scheduler never comes to rest")
+            require(has_rested, DeliveryInvariant.REST, "the scheduler never comes to rest")
             self._check_mailboxes(event, has_overtaken=has_overtaken)
         return True
 
@@ -93,7 +94,11 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
             for event in _FINAL_EVENTS:
                 while self.apply(event):
                     steps += 1
-                    require(steps < _MAX_FINAL_STEPS, "rest", f"{event} can be repeated for ever")
+                    require(
+                        steps < _MAX_FINAL_STEPS,
+                        DeliveryInvariant.REST,
+                        f"{event} can be repeated for ever",
+                    )
         self._judge()
 
     def _check_mailboxes(self, event: str, *, has_overtaken: bool) -> None:
@@ -132,7 +137,7 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
             return diary.get_successor(self._offices[office_id])
 
         unfinished = [d for d in deliveries if d.state not in FINAL_STATES]
-        require(not unfinished, "rest", "a delivery does not end")
+        require(not unfinished, DeliveryInvariant.REST, "a delivery does not end")
         oracle.check_document(
             diary, NAMES[state.version.id], state.due_on.month if state.due_on else None
         )

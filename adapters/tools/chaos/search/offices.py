@@ -15,6 +15,7 @@ from adapters.tools.chaos.search.papers import (
     inspect_status,
 )
 from adapters.tools.chaos.search.scene import Scene
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.transport.states import DeliveryEvent, DeliveryState
 
 
@@ -179,7 +180,9 @@ class OfficeEvents(Scene):
             PAPERS[about].withdraws or self.diary.is_doubtful(office, about)
         )
         require(
-            is_settled or not refusal, "able-to-act", f"status {code} is refused with {refusal}"
+            is_settled or not refusal,
+            DeliveryInvariant.ABLE_TO_ACT,
+            f"status {code} is refused with {refusal}",
         )
         self.diary.said[office, about] = code
         return not refusal

@@ -11,12 +11,13 @@ from typing import NamedTuple
 
 from adapters.tools.chaos.search.diary import Copy, Diary
 from adapters.tools.chaos.search.papers import LETTER, PAPERS, WITHDRAWALS, Paper
+from axis.delivery.invariant_names import DeliveryInvariant
 
 
 class BrokenInvariantError(Exception):
     """A history breaks an invariant."""
 
-    def __init__(self, invariant: str, what: str) -> None:
+    def __init__(self, invariant: DeliveryInvariant, what: str) -> None:
         super().__init__(invariant, what)
         self.invariant, self.what = invariant, what
 
@@ -39,7 +40,7 @@ class ShownOffice(NamedTuple):
     failed: Collection[str]  #: the papers whose delivery is shown as failed
 
 
-def require(condition: object, invariant: str, what: str) -> None:
+def require(condition: object, invariant: DeliveryInvariant, what: str) -> None:
     """Report an invariant as broken unless a condition holds."""
     if not condition:
         raise BrokenInvariantError(invariant, what)
@@ -53,10 +54,14 @@ def check_download(diary: Diary, copy: Copy) -> None:
         return
     if paper.withdraws and diary.list_copies(office):
         return  # a holder learns of its removal
-    require(diary.list_addresses(office), "right-office", "no address leads to the office")
+    require(
+        diary.list_addresses(office),
+        DeliveryInvariant.RIGHT_OFFICE,
+        "no address leads to the office",
+    )
     is_notice = not diary.list_addresses(office).isdisjoint(paper.withdraws)
     is_due = is_notice or diary.is_due(office, copy.paper)
-    require(is_due, "recall-stops", "a withdrawn text is handed over")
+    require(is_due, DeliveryInvariant.RECALL_STOPS, "a withdrawn text is handed over")
 
 
 def check_new_listing(diary: Diary, copy: Copy, ahead: Sequence[str], *, is_asked: bool) -> None:
@@ -66,12 +71,16 @@ def check_new_listing(diary: Diary, copy: Copy, ahead: Sequence[str], *, is_aske
     """
     since = takewhile(lambda name: name == copy.paper or name not in WITHDRAWALS, reversed(ahead))
     is_asked |= diary.is_doubtful(diary.lead(copy.office), copy.paper)
-    require(is_asked or copy.paper not in since, "once", "a mailbox lists the same file twice")
+    require(
+        is_asked or copy.paper not in since,
+        DeliveryInvariant.ONCE,
+        "a mailbox lists the same file twice",
+    )
     if copy._replace(is_stored=True) in diary.copies:
         is_asked |= (copy.office, copy.paper) in diary.asked_back
         is_asked |= (copy.office, copy.paper) in {(diary.lead(o), p) for o, p in diary.relisted}
         is_asked |= _may_be_out_of_order(diary, copy)
-        require(ahead or is_asked, "once", "an office gets a file that it has")
+        require(ahead or is_asked, DeliveryInvariant.ONCE, "an office gets a file that it has")
     diary.relisted |= {
         (o, copy.paper) for o in "ABC" if copy.office in {o, diary.get_successor(o)}
     } & diary.seen
@@ -93,9 +102,13 @@ def check_document(diary: Diary, version: str, due_month: int | None) -> None:
     """Check the version and the due date that the sender reads as being in force."""
     if diary.recalled is not None and "give up" not in diary.acts:
         text, month = _summarize(diary.list_decisive())
-        require(PAPERS[version].text == text, "true-intent", "another text is shown as in force")
+        require(
+            PAPERS[version].text == text,
+            DeliveryInvariant.TRUE_INTENT,
+            "another text is shown as in force",
+        )
         is_right = due_month == month or diary.is_due_date_open
-        require(is_right, "true-intent", "another due date is shown as in force")
+        require(is_right, DeliveryInvariant.TRUE_INTENT, "another due date is shown as in force")
 
 
 def check_office(diary: Diary, office: str, shown: ShownOffice) -> None:
@@ -103,9 +116,15 @@ def check_office(diary: Diary, office: str, shown: ShownOffice) -> None:
     is_wanted = diary.is_wanted(office)
     if shown.failed and not shown.recipients:
         return  # it was cancelled at a successor, and the sender sees that under its address
-    require(shown.recipients or not is_wanted, "arrival", "an addressee is forgotten")
+    require(
+        shown.recipients or not is_wanted, DeliveryInvariant.ARRIVAL, "an addressee is forgotten"
+    )
     is_shown_as_wanted = any(recipient.is_wanted for recipient in shown.recipients)
-    require(is_wanted == is_shown_as_wanted, "true-intent", f"shown as wanted: {not is_wanted}")
+    require(
+        is_wanted == is_shown_as_wanted,
+        DeliveryInvariant.TRUE_INTENT,
+        f"shown as wanted: {not is_wanted}",
+    )
     _check_withdrawals(diary, office, shown)
     _check_reception(diary, office, shown)
     _check_answers(diary, office, shown)
@@ -123,7 +142,7 @@ def check_office(diary: Diary, office: str, shown: ShownOffice) -> None:
         return  # the sender sees that nothing has arrived
     if diary.list_addresses(office) & set(diary.sent.get("replace", "")):
         has_arrived = "replace" in {*diary.list_stored(office), *shown.failed}
-        require(has_arrived, "arrival", "the replacement does not arrive")
+        require(has_arrived, DeliveryInvariant.ARRIVAL, "the replacement does not arrive")
     elif "replace" not in diary.sent and not is_returned:
         _check_arrival(diary, office, shown)
 
@@ -140,15 +159,19 @@ def _check_arrival(diary: Diary, office: str, shown: ShownOffice) -> None:
     stored = [name for name in stored if not PAPERS[name].text or diary.is_due(office, name)]
     text, _ = _summarize(stored)
     failed_texts = {PAPERS[name].text for name in shown.failed}
-    require(text or any(failed_texts), "arrival", "the office has no text, and nothing has failed")
+    require(
+        text or any(failed_texts),
+        DeliveryInvariant.ARRIVAL,
+        "the office has no text, and nothing has failed",
+    )
     if diary.recalled is None:
         return
     due_text, due_month = _summarize(diary.list_decisive(diary.list_wanted(office)))
     if due_text not in failed_texts:
         has_text = due_text in {PAPERS[name].text for name in stored}
-        require(has_text, "arrival", "the text in force is missing")
+        require(has_text, DeliveryInvariant.ARRIVAL, "the text in force is missing")
         last, _ = _summarize(_list_rivals(diary, office, stored, lambda p: p.text == due_text))
-        require(last == due_text, "order", "an older text comes last")
+        require(last == due_text, DeliveryInvariant.ORDER, "an older text comes last")
     is_returned = diary.is_doubtful(office, LETTER)
     if (
         text
@@ -156,16 +179,16 @@ def _check_arrival(diary: Diary, office: str, shown: ShownOffice) -> None:
         and due_month not in {PAPERS[name].due_month for name in shown.failed}
     ):
         has_date = due_month in {PAPERS[name].due_month for name in stored}
-        require(has_date, "arrival", "the due date in force is missing")
+        require(has_date, DeliveryInvariant.ARRIVAL, "the due date in force is missing")
         _, last_month = _summarize(
             _list_rivals(diary, office, stored, lambda p: p.due_month == due_month)
         )
-        require(last_month == due_month, "order", "an older due date comes last")
+        require(last_month == due_month, DeliveryInvariant.ORDER, "an older due date comes last")
         months = {recipient.due_month for recipient in shown.recipients if recipient.is_wanted}
         has_declined = "16" in diary.said.values()  # it keeps the due date of what it has kept
         require(
             shown.failed or (has_declined and not due_month) or due_month in months,
-            "true-intent",
+            DeliveryInvariant.TRUE_INTENT,
             "another due date is shown",
         )
 
@@ -199,7 +222,7 @@ def _check_withdrawals(diary: Diary, office: str, shown: ShownOffice) -> None:
         texts = [name for name in texts if not diary.is_doubtful(office, name)]
     if texts and not is_wanted and not has_failed:
         is_told = not WITHDRAWALS.isdisjoint(stored)
-        require(is_told, "recall-reaches", "a holder does not get the recall")
+        require(is_told, DeliveryInvariant.RECALL_REACHES, "a holder does not get the recall")
     # An office may have got an update only because it removed the office's predecessor,
     # and one that it has been asked to give back needs no second recall.
     removals = {n for n in texts if diary.list_addresses(office) & set(PAPERS[n].withdraws)}
@@ -212,7 +235,11 @@ def _check_withdrawals(diary: Diary, office: str, shown: ShownOffice) -> None:
         and not diary.recalled.isdisjoint({*texts} - removals)
     ):
         is_told = "recall revision" in {*stored, *shown.failed}
-        require(is_told, "recall-reaches", "a holder does not get the recall of an update")
+        require(
+            is_told,
+            DeliveryInvariant.RECALL_REACHES,
+            "a holder does not get the recall of an update",
+        )
     relevant = [n for n in stored if n in texts or diary.withdraws(n, office)]
     if not (texts and relevant) or shown.failed or "replace" in diary.sent:
         return
@@ -220,11 +247,15 @@ def _check_withdrawals(diary: Diary, office: str, shown: ShownOffice) -> None:
     # A recall stands, and is delivered, as long as it applies to one of the office's addresses.
     is_cancelled = all(diary.wishes[address] for address in diary.list_addresses(office))
     if is_wanted and is_cancelled and not PAPERS[last].text:
-        require(not diary.withdraws(last, office), "order", "a cancelled recall comes last")
+        require(
+            not diary.withdraws(last, office),
+            DeliveryInvariant.ORDER,
+            "a cancelled recall comes last",
+        )
     if not is_wanted and "16" not in diary.said.values():
         after = stored[len(stored) - stored[::-1].index(texts[-1]) - 1 :]
         is_told = not WITHDRAWALS.isdisjoint(after)
-        require(is_told, "order", "a withdrawn text comes after its recall")
+        require(is_told, DeliveryInvariant.ORDER, "a withdrawn text comes after its recall")
 
 
 def _check_reception(diary: Diary, office: str, shown: ShownOffice) -> None:
@@ -233,29 +264,41 @@ def _check_reception(diary: Diary, office: str, shown: ShownOffice) -> None:
     for recipient in () if diary.is_doubtful(office, LETTER) else received:
         text = PAPERS[recipient.version or LETTER].text
         is_held = text in texts or diary.is_doubtful(office, recipient.version)
-        require(is_held, "true-reception", "shown as received, but the office lacks it")
+        require(
+            is_held, DeliveryInvariant.TRUE_RECEPTION, "shown as received, but the office lacks it"
+        )
     stored = [name for name in diary.list_stored(office) if not PAPERS[name].withdraws]
     is_doubtful = diary.is_doubtful(office)
     if _summarize(stored)[0] and not is_doubtful and diary.get_word(office, LETTER) != "02":
-        require(received or shown.failed, "true-reception", "held, but not shown as received")
+        require(
+            received or shown.failed,
+            DeliveryInvariant.TRUE_RECEPTION,
+            "held, but not shown as received",
+        )
 
 
 def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
     for paper, outcome in shown.requests:
         if outcome == "pending":
             is_told = diary.has_seen(office, paper) or paper in shown.failed
-            require(is_told, "able-to-act", "the office is asked, but was never told")
+            require(
+                is_told, DeliveryInvariant.ABLE_TO_ACT, "the office is asked, but was never told"
+            )
             is_open = (office, paper) not in diary.said or paper in shown.failed
             is_open |= diary.is_reorganised and diary.is_doubtful(office)
             # An added office is asked nothing about earlier updates, until it succeeds another.
             is_open |= office == diary.successor == "C" and "C" not in diary.sent[paper]
-            require(is_open, "true-answers", "an answer is lost")
+            require(is_open, DeliveryInvariant.TRUE_ANSWERS, "an answer is lost")
             has_returned = diary.get_word(office, LETTER) == "02" and not diary.has_letter(office)
             has_returned &= (
                 len(diary.list_addresses(office)) == 1
             )  # else it returned one of two copies
             has_returned &= not (diary.blocked or diary.repeated)  # else a copy may follow
-            require(not has_returned, "able-to-act", "the office is asked about what it returned")
+            require(
+                not has_returned,
+                DeliveryInvariant.ABLE_TO_ACT,
+                "the office is asked about what it returned",
+            )
         elif outcome in {"agreed", "refused"}:
             # One answer settles several requests to give back the whole document.
             same = WITHDRAWALS if paper in WITHDRAWALS else ()
@@ -264,7 +307,11 @@ def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
             is_said = code in words or any(
                 diary.is_doubtful(office, name) for name in (paper, *same)
             )
-            require(is_said, "true-answers", f"shown as {outcome}, which the office did not say")
+            require(
+                is_said,
+                DeliveryInvariant.TRUE_ANSWERS,
+                f"shown as {outcome}, which the office did not say",
+            )
     word = diary.get_word(office, LETTER)
     if (
         word in {"03", "06"}
@@ -273,4 +320,4 @@ def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
         and not diary.is_doubtful(office)
     ):
         is_shown = any((recipient.status or "") >= word for recipient in shown.recipients)
-        require(is_shown, "true-answers", "a reported status is lost")
+        require(is_shown, DeliveryInvariant.TRUE_ANSWERS, "a reported status is lost")

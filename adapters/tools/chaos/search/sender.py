@@ -16,6 +16,7 @@ from adapters.tools.chaos.search.papers import (
     inspect_paper,
 )
 from adapters.tools.chaos.search.scene import ImpossibleEventError, Scene
+from axis.delivery.invariant_names import DeliveryInvariant
 
 
 class SenderEvents(Scene):
@@ -155,7 +156,11 @@ class SenderEvents(Scene):
         before = set(self.axis.list_deliveries())
         for name in reversed(self.diary.sent):
             self._submit_paper(name, self.now, is_repair=True)
-        require(set(self.axis.list_deliveries()) == before, "once", "a repair changes a delivery")
+        require(
+            set(self.axis.list_deliveries()) == before,
+            DeliveryInvariant.ONCE,
+            "a repair changes a delivery",
+        )
         return True
 
     def resend_from_next_system(self) -> bool:
@@ -203,6 +208,8 @@ class SenderEvents(Scene):
         is_sound = refusal in {None, "change.content-purged"} or (
             PAPERS[name].kind is None and self._delayed
         )
-        require(is_sound, "able-to-act", f"a sound package is refused with {refusal}")
+        require(
+            is_sound, DeliveryInvariant.ABLE_TO_ACT, f"a sound package is refused with {refusal}"
+        )
         if refusal:
             raise ImpossibleEventError

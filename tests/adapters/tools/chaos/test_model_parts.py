@@ -9,9 +9,16 @@ import pytest
 from adapters.tools.chaos.model import diary, intent, oracle
 from adapters.tools.chaos.model.country import NATIONAL_AXIS
 from adapters.tools.chaos.model.events import EVENTS_BY_NAME, TOWN_SYSTEM
+from adapters.tools.chaos.model.invariants import WEBHOOK_INVARIANT
 from adapters.tools.chaos.model.loop import SimulatedLoop
+from adapters.tools.chaos.model.run import ViolationReport
 from adapters.tools.chaos.model.shrinking import shrink_sequence
 from adapters.tools.chaos.model.steps import execute_event
+from adapters.tools.chaos.search import diary as search_diary
+from adapters.tools.chaos.search import intent as search_intent
+from adapters.tools.chaos.search import oracle as search_oracle
+from axis.delivery import invariant_names
+from axis.delivery.invariant_names import DeliveryInvariant
 
 
 def test_what_happened_after_a_mark_is_undone(world):
@@ -42,14 +49,28 @@ def test_orders_with_the_same_result_are_one_state(world):
     assert states[0] == states[1]
 
 
-def test_the_oracle_imports_no_delivery_rules():
-    imported = {
+def list_axis_imports(*modules):
+    return {
         node.module
-        for module in (diary, intent, oracle)
+        for module in modules
         for node in ast.walk(ast.parse(Path(module.__file__).read_text(encoding="utf-8")))
         if isinstance(node, ast.ImportFrom) and node.module.startswith("axis")
     }
-    assert imported == {"axis.envelope.values"}
+
+
+def test_the_oracles_import_no_delivery_rules():
+    names = invariant_names.__name__
+    assert list_axis_imports(diary, intent, oracle) == {"axis.envelope.values", names}
+    assert list_axis_imports(search_diary, search_intent, search_oracle) == {names}
+    assert list_axis_imports(invariant_names) == set()
+
+
+@pytest.mark.parametrize(
+    ("promise", "shown"),
+    [(DeliveryInvariant.ABLE_TO_ACT, "Able to act"), (WEBHOOK_INVARIANT, WEBHOOK_INVARIANT)],
+)
+def test_a_report_keeps_the_released_name_of_an_invariant(promise, shown):
+    assert ViolationReport(promise=promise, what="", history=()).to_json()["promise"] == shown
 
 
 def test_sleeping_on_a_simulated_loop_takes_no_time():

@@ -9,10 +9,10 @@ import sqlalchemy as sa
 
 from adapters.peer import forwarding, process, progress
 from adapters.tools.chaos.model.invariants import WEBHOOK_INVARIANT
-from adapters.tools.chaos.model.oracle import DeliveryInvariant
 from adapters.tools.chaos.model.permutations import ExplorationResult, explore_scenario
 from adapters.tools.chaos.model.scenarios import SCENARIOS
 from axis.delivery.admission import admit, routes
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.matching import references, statuses
 from axis.delivery.model.status_rules import StatusEffect
 from axis.delivery.planning import office, recording, resubmission

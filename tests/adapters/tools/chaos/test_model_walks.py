@@ -7,13 +7,13 @@ import threading
 import pytest
 
 from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
-from adapters.tools.chaos.model.oracle import DeliveryInvariant
 from adapters.tools.chaos.model.walks import (
     RandomWalkStep,
     replay_walk,
     run_random_walk,
     shrink_walk,
 )
+from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.model.document_set import DocumentSet
 from tests.support.paths import CHECKOUT
 

@@ -20,7 +20,8 @@ from adapters.tools.chaos.search.papers import inspect_paper
 from adapters.tools.chaos.search.scene import NAMES, ImpossibleEventError
 from axis.delivery import events
 from axis.delivery.document_state import derive_document_state
-from axis.delivery.invariants import DeliveryInvariant, find_violations
+from axis.delivery.invariant_names import DeliveryInvariant
+from axis.delivery.invariants import find_violations
 from axis.delivery.matching import answers, references
 from axis.delivery.model.document import is_update
 from axis.delivery.model.document_set import DocumentSet
