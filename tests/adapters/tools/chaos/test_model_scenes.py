@@ -2,8 +2,15 @@
 
 import pytest
 
+from adapters.tools.chaos.model.events import EVENTS_BY_NAME
 from adapters.tools.chaos.model.permutations import explore_scenario
 from adapters.tools.chaos.model.scenarios import SCENARIOS
+
+
+def test_the_scenarios_name_only_known_events():
+    named = {name for each in SCENARIOS.values() for name in (*each.start, *each.events)}
+    assert named
+    assert named - EVENTS_BY_NAME.keys() == set()
 
 
 @pytest.mark.slow
