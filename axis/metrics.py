@@ -308,13 +308,13 @@ SCRAPE_TIME_METRICS: Final = (
         kind=MetricType.GAUGE,
         labels=("outcome",),
         unit="packages",
-        en="accepted packages by the outcome of signxml's background check",
+        en="packages accepted in the last 24 hours, by the outcome of signxml's verification",
     ),
     MetricDefinition(
         name="axis_signxml_backlog_seconds",
         kind=MetricType.GAUGE,
         unit="seconds",
-        en="age of the oldest accepted package that waits for signxml, or 0 if there is none",
+        en="always 0, because signxml verifies a package before it is accepted",
     ),
     MetricDefinition(
         name="axis_alarms",

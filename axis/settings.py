@@ -87,8 +87,8 @@ class TrustSettings(SettingsSection, frozen=True):
     fetch_every_s: float = 3600.0  #: interval between CRL downloads; maximum OCSP retry delay
     authority: str = ""  #: private CA (``axis cert init-ca``) that renews agents' certificates
     second_opinion: bool = True  #: verify each signature with two independent implementations
-    require_signxml: bool = False  #: accept a package only after signxml has checked it, if it can
-    signxml_every_s: float = 30.0  #: interval of signxml's background check of accepted packages
+    require_signxml: bool = True  #: verify with signxml before acceptance; false: skip signxml
+    signxml_every_s: float = 30.0  #: has no effect; accepted for existing settings files
 
     def __post_init__(self) -> None:
         self.split_entries("crl_urls", "ocsp_urls", separator=URL_SEPARATOR)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from operator import attrgetter
 from typing import Any, Final, NamedTuple
 from uuid import UUID
@@ -30,7 +30,7 @@ from axis.store.bulk import (
 )
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.refused_claims import ClaimKind, find_claims
-from axis.store.tables.delivery import DELIVERY, PACKAGE, SIGNXML_PENDING
+from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE
 from axis.store.tables.reports import DOCUMENT_ANSWER
 from axis.store.visibility import build_id_filter, build_visible_package_filter
@@ -88,7 +88,7 @@ def insert_packages(connection: sa.Connection, packages: Sequence[Package]) -> N
 
 def build_package_rows(packages: Sequence[Package]) -> InsertBatch:
     """Build the rows for bulk-inserting validated packages into PostgreSQL."""
-    types = {**get_postgres_types(PACKAGE, (*_INSERT_COLUMNS, "signxml")), "refusal": "json"}
+    types = {**get_postgres_types(PACKAGE, _INSERT_COLUMNS), "refusal": "json"}
     return InsertBatch(PACKAGE.name, types, [_to_insert_values(package) for package in packages])
 
 
@@ -378,18 +378,12 @@ def _to_insert_values(package: Package) -> tuple[Any, ...]:
     The refusal is the last value.
     """
     refusal = refusal_to_json(package.refusal)
-    signxml = SIGNXML_PENDING if package.accepted else None
-    return (
-        *_INSERT_VALUES_GETTER(package),
-        signxml,
-        None if refusal is None else json.dumps(refusal),
-    )
+    return *_INSERT_VALUES_GETTER(package), None if refusal is None else json.dumps(refusal)
 
 
 def _package_to_row(package: Package) -> dict[str, Any]:
     row = {name: getattr(package, name) for name in Package.__slots__}
     row["refusal"] = refusal_to_json(package.refusal)
-    row["signxml"] = SIGNXML_PENDING if package.accepted else None
     return row
 
 
@@ -525,3 +519,15 @@ def find_entry_contexts(
 def select_package_kinds(connection: sa.Connection) -> set[str]:
     """Return the message types of the stored packages. This reads the whole table."""
     return set(filter(None, connection.scalars(sa.select(PACKAGE.c.kind).distinct())))
+
+
+def count_signxml_outcomes(connection: sa.Connection, now: datetime) -> dict[str, int]:
+    """Count the packages that were accepted in the last 24 hours, by signxml's outcome."""
+    outcome = PACKAGE.c.signxml
+    query = (
+        sa.select(outcome, sa.func.count())
+        .where(PACKAGE.c.decided_at > now - timedelta(days=1), outcome.is_not(None))
+        .group_by(outcome)
+        .order_by(outcome)
+    )
+    return {row[0]: row[1] for row in connection.execute(query)}

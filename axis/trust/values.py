@@ -46,6 +46,8 @@ class SignxmlOutcome(StrEnum):
     TOO_LARGE = "too-large"
     DETACHED = "detached"  #: a signed attachment is not in the package
     UNSUPPORTED = "unsupported"  #: the package is valid, but signxml cannot process it
+    SKIPPED = "skipped"  #: the settings of the axis switch signxml off
+    DISAGREED = "disagreed"  #: a national link's policy has accepted the package as unsigned
 
 
 def find_signxml_obstacle(size_bytes: int, weak: str | None) -> SignxmlOutcome | None:

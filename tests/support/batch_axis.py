@@ -120,9 +120,8 @@ class World:
                 system_id=system,
                 digest=digest.hex(),
                 size_bytes=len(data),
-                door="test",
                 received_at=self.now,
-                **notice_fields,
+                **{"door": "test"} | notice_fields,
             )
             judged.append(validate_package(notice, examined, reference, now=self.now))
         done: RecordedBatch = commit_batch(

@@ -103,7 +103,8 @@ class Installation:
             or PackageInspectors(
                 processes=0,
                 limits=PackageLimits(package_bytes=self.settings.limits.package_bytes),
-                second_opinion=True,
+                second_opinion=trust.second_opinion,
+                signxml=trust.require_signxml,
             ),
             sealer=self.sealer,
             clock=clock,

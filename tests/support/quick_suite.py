@@ -23,6 +23,7 @@ INCLUDED = (
     "services/retention/test_purge.py",
     "store/test_",
     "workers/relay/test_pipeline.py",
+    "workers/relay/test_signxml.py",
 )
 #: Left out although they need no server, because they take long.
 COSTLY = (

@@ -43,7 +43,7 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError
 from axis.trust.errors import CertificateNotBoundError
-from axis.trust.values import SignaturePolicy, SignatureWeakness, VerifiedSignature
+from axis.trust.values import SignaturePolicy, SignatureWeakness, SignxmlOutcome, VerifiedSignature
 
 if TYPE_CHECKING:  # readers of documents import this module, and need no XML or signature library
     from axis.trust.inspection.inspect import PackageInspection
@@ -103,6 +103,8 @@ class AdmissionResult:
     is_national: bool = False  #: whether it came over a VXP link
     #: the code of the error in its signature or certificate, if the link's policy tolerated one
     signature_problem: str | None = None
+    signxml: SignxmlOutcome | None = None
+    disagreement: str | None = None  #: if that error is a disagreement of the verifiers, its reason
     attachments: tuple[ScreenedAttachment, ...] = ()  #: with the results of their screening
 
 
@@ -228,11 +230,16 @@ def admit_package(
                 directory=directory,
                 at=now,
             )
+    is_disputed = problem and problem.code == "signature.verifiers-disagree"
     return AdmissionResult(
         envelope=envelope,
         from_peer=from_peer,
         is_national=is_national,
         signature_problem=problem.code if problem else None,
+        disagreement=str(problem.facts["reason"]) if problem and is_disputed else None,
+        signxml=SignxmlOutcome.DISAGREED
+        if is_disputed
+        else signature.signxml or SignxmlOutcome.SKIPPED,
         sender_office=sender_office,
         lists=path.sources if path else (),
         parts=detached,

@@ -45,6 +45,7 @@ class Package:
     #: the latest earlier package from this sender with the same DocumentId
     earlier_package_id: UUID | None = None
     issued_on: date | None = None
+    signxml: str | None = None  #: if it is accepted, the outcome of signxml's verification
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

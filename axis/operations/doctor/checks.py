@@ -207,9 +207,9 @@ ALL_CHECKS: Final = (
     ),
     HealthCheck(
         name="signxml",
-        look=traffic.check_signxml_backlog,
-        en="signxml verifies the accepted packages in the background",
-        vi="thư viện signxml kiểm tra lại chữ ký số của các gói tin đã tiếp nhận",
+        look=traffic.report_signxml_outcomes,
+        en="signxml's outcomes for the packages accepted in the last 24 hours",
+        vi="kết quả kiểm tra bằng signxml của các gói tin được tiếp nhận trong 24 giờ qua",
         why_en="a second library can reveal an error in the axis's own signature verification",
         why_vi="thư viện thứ hai giúp phát hiện sai sót trong việc kiểm tra chữ ký số của Trục",
         needs=_NEEDS_DATABASE,

@@ -37,9 +37,9 @@ from axis.store.delivery_counts import count_unfetched_deliveries
 from axis.store.engine import transaction
 from axis.store.invariants import find_check_progress, find_next_position
 from axis.store.notifications import select_systems_by_method
+from axis.store.packages import count_signxml_outcomes
 from axis.store.peers import select_vxp_link_ids
 from axis.store.pending_packages import list_pending_packages
-from axis.store.signxml_checks import select_backlog_seconds, select_outcome_totals
 from axis.store.systems import (
     count_system_offices,
     find_systems,
@@ -61,8 +61,6 @@ _MAX_VALIDATION_DELAY: Final = timedelta(minutes=10)
 #: A PDF file that waits longer than this for its signature check is reported.
 _SCANNER_SETTINGS: Final = {"encrypted": "AlertEncryptedArchive", "oversized": "AlertExceedsMax"}
 _MAX_PDF_CHECK_DELAY: Final = timedelta(hours=1)
-#: signxml's check pauses while the intake is busy, so it may fall behind for a while.
-_MAX_SIGNXML_DELAY_H: Final = 6
 _MAX_INVARIANT_DELAY_H: Final = 6
 
 
@@ -111,16 +109,13 @@ def check_attachments(context: CheckContext, findings: CheckFindings) -> None:
             findings.add(error)
 
 
-def check_signxml_backlog(context: CheckContext, findings: CheckFindings) -> None:
-    """Count signxml's outcomes, and check that it keeps up with the accepted packages."""
+def report_signxml_outcomes(context: CheckContext, findings: CheckFindings) -> None:
+    """Report how many packages of the last 24 hours signxml has confirmed, and why not the rest."""
     with transaction(context.engine) as connection:
-        totals = select_outcome_totals(connection)
-        hours = int(select_backlog_seconds(connection, context.now()) // 3600)
+        totals = count_signxml_outcomes(connection, context.now())
     findings.note(agreed=totals.pop("agreed", 0), disagreed=totals.pop("disagreed", 0))
     if totals:
         findings.note(unchecked=", ".join(f"{count} {reason}" for reason, count in totals.items()))
-    if hours >= _MAX_SIGNXML_DELAY_H:
-        findings.add(AxisError("doctor.signxml-backlog", hours=hours))
 
 
 def check_delivery_invariants(context: CheckContext, findings: CheckFindings) -> None:

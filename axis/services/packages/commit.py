@@ -401,19 +401,18 @@ def _mark_downloads(
 def _raise_alarms(
     connection: sa.Connection, batch: Sequence[ValidatedPackage], *, now: datetime
 ) -> None:
+    """Raise an alarm for each verdict that points to a fault of the axis, or to an attack on it."""
     for package in batch:
-        if package.refusal is None or package.refusal.code not in ALARM_REFUSAL_CODES:
-            continue
         subject = str(package.notice.package_id)
-        save_alarm(connection, package.refusal, subject, at=now)
-        log.critical(
-            "alarm",
-            extra={
-                "code": package.refusal.code,
-                "subject": subject,
-                "system": package.notice.system_id,
-            },
-        )
+        if package.refusal and package.refusal.code in ALARM_REFUSAL_CODES:
+            cause = package.refusal
+        elif package.admission and (reason := package.admission.disagreement):
+            cause = AxisError("signxml.disagreement", package=subject, reason=reason).refusal
+        else:
+            continue
+        save_alarm(connection, cause, subject, at=now)
+        facts = {"code": cause.code, "subject": subject, "system": package.notice.system_id}
+        log.critical("alarm", extra=facts)
 
 
 def _raise_executable_alarms(connection: sa.Connection, records: PackageRecords) -> None:

@@ -325,6 +325,7 @@ def _build_accepted_package(
         due_on=envelope.due_on,
         certificate=admission.certificate,
         weak=admission.weak,
+        signxml=admission.signxml,
         document_type=get_document_type(envelope),
         issued_on=document.promulgation_info.promulgation_date.date if document else None,
     )

@@ -13,9 +13,6 @@ COUNTED_COLUMNS: Final = (
     *("office_id", "package_id", "system_id", "lane", "state", "held_reason"),
 )
 
-#: The value of ``package.signxml`` from the acceptance until the background check.
-SIGNXML_PENDING: Final = "pending"
-
 #: One row for each validated package, accepted or refused.
 PACKAGE = sa.Table(
     "package",
@@ -49,7 +46,7 @@ PACKAGE = sa.Table(
     sa.Column("document_type", sa.String(100)),  # TypeName, such as Công văn; used by split rules
     sa.Column("earlier_package_id", sa.Uuid),  # the sender's previous package with this DocumentId
     sa.Column("issued_on", sa.Date),  # PromulgationDate of a document
-    sa.Column("signxml", sa.String(16)),  # its outcome; null if refused, or older than the check
+    sa.Column("signxml", sa.String(16)),  # its outcome; null if refused, or accepted before 1.2.0
     sa.UniqueConstraint("system_id", "digest"),
     sa.Index("ix_package_document", "document_id", "sender_office", "decided_at"),
     sa.Index("ix_package_sign", "sign"),
@@ -60,6 +57,7 @@ PACKAGE = sa.Table(
 add_index(
     PACKAGE, "ix_package_unpurged", "accepted", "kind", "decided_at", "id", where="not purged"
 )
+# For processes of version 1.2.0 that share the database. No later version writes this value.
 add_index(PACKAGE, "ix_package_signxml", "decided_at", "id", where="signxml = 'pending'")
 add_index(PACKAGE, "ix_package_refused", "decided_at", where="not accepted")
 add_index(PACKAGE, "ix_package_sender", "sender_office", "decided_at", where="status_code is null")

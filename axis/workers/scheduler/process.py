@@ -42,7 +42,6 @@ from axis.services.installation.alarms import retry_alert_messages
 from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.installation.system_clock import TOLERANCE, find_certain_time, find_clock_ahead
 from axis.services.packages.pending import PARKED_CHECK_ROUNDS, PackageResubmitter
-from axis.services.packages.signxml_checks import SignxmlChecker
 from axis.services.recovery.revocations import open_watched_database, synchronize_record
 from axis.services.systems.connection_checks import send_due_checks
 from axis.settings import Settings
@@ -152,12 +151,10 @@ class SchedulerProcess:
         reports = ReportScheduler(engine=self._engine, settings=settings, clock=self._clock)
         invariants = InvariantChecker(engine=self._engine, clock=self._clock)
 
-        bodies = open_body_store(settings)
-        signxml = SignxmlChecker(engine=self._engine, bodies=bodies, clock=self._clock)
         checker = SignatureChecker(
             engine=self._engine,
             settings=settings,
-            bodies=bodies,
+            bodies=open_body_store(settings),
             trust=open_trust_source(self._engine, settings),
             clock=self._clock,
         )
@@ -171,10 +168,6 @@ class SchedulerProcess:
                 apply_recent_blocks, self._engine, self._sealer, now=self._clock()
             )
             while await asyncio.to_thread(checker.check_next, self._sealer):
-                pass
-
-        async def check_packages() -> None:
-            while await asyncio.to_thread(signxml.check_batch):
                 pass
 
         async def check_documents() -> None:
@@ -204,7 +197,6 @@ class SchedulerProcess:
         index_and_count = partial(self._run_unless_ahead, follower.run_round)
         log_actions = partial(asyncio.to_thread, log_admin_actions, self._engine)
         save_revocations = partial(asyncio.to_thread, synchronize_record, self._engine, settings)
-        signxml_s = settings.trust.signxml_every_s
         repeat = partial(run_periodically, self._engine, self._clock)
         works = [
             repeat("CRL", retry_lists, every_s=OCSP_EVERY_S),
@@ -232,7 +224,6 @@ class SchedulerProcess:
                 every_s=settings.attachments.every_s,
                 rest=WorkGate(session, find_attachment_work).wait,
             ),
-            repeat("signxml", check_packages, every_s=signxml_s, first_s=signxml_s),
             repeat(
                 "invariants", check_documents, every_s=CHECK_INTERVAL_S, first_s=CHECK_INTERVAL_S
             ),
@@ -250,7 +241,6 @@ class SchedulerProcess:
             await asyncio.gather(*tasks, return_exceptions=True)
             await asyncio.to_thread(session.close)
             await asyncio.to_thread(checker.close)
-            await asyncio.to_thread(signxml.close)
 
     async def _run_unless_ahead(self, work: Callable[[], object]) -> object:
         """Run work whose results are permanent, unless the clock may be days ahead."""

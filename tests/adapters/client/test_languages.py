@@ -136,6 +136,7 @@ def journey(world: Running, busy: str, folder: Path, program: Sequence[str], lin
     assert list_lost_documents(world.axis) == ['9/"CV"']
     with transaction(world.axis.engine) as connection:
         assert find_held_checkpoint(connection, "vpcp") > (0, 0)
+    assert world.axis.count("package", "accepted and signxml not in ('agreed', 'detached')") == 0
     assert Later.waits == []
     assert line.cut == 1
     assert {path.partition("/v1/")[0] for path in line.paths} == {PREFIX}

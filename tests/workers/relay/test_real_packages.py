@@ -62,7 +62,7 @@ async def test_every_well_formed_sample_is_sent_delivered_and_traced(
                 assert answer.refusal is not None
                 assert answer.refusal.code == CONTRADICT[stem]
                 continue
-            assert answer.accepted, (stem, answer.refusal)
+            assert (answer.accepted, answer.signxml) == (True, "agreed"), (stem, answer.refusal)
             sent[stem] = signed
     received += [body for system in SYSTEMS for body in take_all(axis, system)]
     expected = [body for body in sent.values() for _ in range(receivers(body))]

@@ -8,7 +8,6 @@ from axis.services.deliveries.invariants import InvariantChecker
 from axis.services.search.indexing import SearchIndexer
 from axis.store.engine import transaction
 from axis.store.ledger import claim_notary_role, sequence_entries
-from axis.store.signxml_checks import save_check_outcomes
 from tests.support.batch_axis import World
 from tests.support.documents import document
 from tests.support.installation import build
@@ -34,11 +33,8 @@ def test_more_letters_need_no_new_statements(tmp_path, engine):
         sa.event.listen(engine, "before_cursor_execute", record)
         checker.check_batch()
         assert indexer.run_round(world.now) == len(ids)
-        with transaction(engine) as connection:
-            save_check_outcomes(connection, dict.fromkeys(ids, "agreed"))
         sa.event.remove(engine, "before_cursor_execute", record)
         return statements
 
     known = follow_letters([1]) | follow_letters([2, 3])
     assert follow_letters([4, 5, 6]) <= known
-    assert world.axis.count("package", "signxml = 'agreed'") == 6

@@ -34,8 +34,6 @@ from axis.services.systems.calls import record_last_requests
 from axis.services.systems.connection_checks import send_due_checks
 from axis.settings import Settings
 from axis.store.bodies import DiskBodyStore
-from axis.store.engine import transaction
-from axis.store.signxml_checks import list_pending_checks, save_check_outcomes
 from axis.workers.notary.term import ActiveNotary
 from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.scheduler.reports import ReportScheduler
@@ -137,10 +135,6 @@ class ReplayedAxis:
         indexer, aggregator = SearchIndexer(self.engine), HourlyAggregator(self.engine)
         while indexer.run_round(self.now) + aggregator.run_round(self.now, most=1000):
             pass
-        # The real scheduler would report the history as a backlog while signxml works through it.
-        with transaction(self.engine) as connection:
-            while batch := list_pending_checks(connection, limit=1000):
-                save_check_outcomes(connection, {package.id: "simulated" for package in batch})
 
     def _run_scheduler(self) -> None:
         self._scheduler.run_round()

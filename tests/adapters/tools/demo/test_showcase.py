@@ -210,7 +210,6 @@ def check_problems(showcase: RunningShowcase) -> None:
     assert [row["state"] for row in showcase.list_rows("enrollment", "list")] == ["requested"]
     assert [row["command"] for row in showcase.list_rows("admin", "requests")] == ["cert revoke"]
     assert len(showcase.list_rows("cert", "expiring")) == 1
-    assert "doctor.signxml-backlog" not in showcase.select("select code from alarm")
 
 
 @contextmanager
