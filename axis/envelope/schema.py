@@ -11,10 +11,12 @@ from typing import Any, Final
 
 from lxml import etree
 
+from axis.envelope import rules
 from axis.envelope.elements import EDXML_PREFIX, find_child
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.parsing import ParsedPackage, ParsingOptions, XmlPackage
 from axis.envelope.quoting import quote_untrusted
-from axis.envelope.reader import is_status_header
+from axis.envelope.reader import is_status_header, read_envelope
 from axis.envelope.translation import translate_error_log
 from axis.envelope.tree import (
     EDXML_NAMESPACE,
@@ -22,11 +24,60 @@ from axis.envelope.tree import (
     get_element_position,
     get_local_name,
 )
+from axis.envelope.values import Envelope
 from axis.envelope.vocabulary import PackageKind, get_schema_path
 
 PAYLOAD_TAG: Final = f"{{{MESSAGE_NAMESPACE}}}Payload"
 
 _XSI: Final = "http://www.w3.org/2001/XMLSchema-instance"
+_DOCUMENT_ID_PATH: Final = "/".join(
+    EDXML_PREFIX + name for name in ("edXMLEnvelope", "edXMLHeader", "MessageHeader", "DocumentId")
+)
+
+
+def validate_envelope(package: XmlPackage, options: ParsingOptions) -> ParsedPackage:
+    """Validate a package against its schema and the rules of edXML, and read its fields.
+
+    Raises:
+        AxisError: the first violation, with its position.
+    """
+    body, scan, skeleton, tree = package
+    try:
+        kind = validate_schema(tree)
+        envelope: Envelope
+        if kind is PackageKind.MESSAGE:
+            # The payload of another message type has a schema of its own, which xmlschema checks.
+            envelope = options.types.read(tree, skeleton, scan, options.limits)
+        else:
+            envelope = read_envelope(tree, skeleton)
+        # These are the rules that a schema cannot express.
+        may_detach = options.attachments_apart
+        if may_detach is None:
+            may_detach = rules.is_manifest_signed(tree)
+        rules.check_package_rules(tree, envelope, options.limits, attachments_apart=may_detach)
+    except EnvelopeError as error:
+        # The DocumentId links a refused package to its corrected version.
+        error.document_id = (tree.findtext(_DOCUMENT_ID_PATH) or "").strip()[:255] or None
+        raise
+    return ParsedPackage(tree, envelope, scan, skeleton, body)
+
+
+def validate_schema(tree: etree._Element) -> PackageKind:
+    """Validate a package against the matching XML schema, and return the package kind.
+
+    For messages of custom types, only the frame is validated.
+
+    Raises:
+        EnvelopeError: the first error, with its XPath, line, rule, and expected and actual values.
+    """
+    kind = select_schema_kind(tree)
+    schema = _SCHEMA_CACHE.schemas[kind]
+    if not schema.validate(tree):
+        unexplained = EnvelopeError(
+            "schema.violation", place=get_element_position(tree), expected="–", got="libxml2"
+        )
+        raise next(translate_error_log(tree, schema.error_log, kind), unexplained)
+    return kind
 
 
 class _SchemaCache(threading.local):
@@ -55,24 +106,6 @@ class _SchemaCache(threading.local):
 
 
 _SCHEMA_CACHE: Final = _SchemaCache()
-
-
-def validate_schema(tree: etree._Element) -> PackageKind:
-    """Validate a package against the matching XML schema, and return the package kind.
-
-    For messages of custom types, only the frame is validated.
-
-    Raises:
-        EnvelopeError: the first error, with its XPath, line, rule, and expected and actual values.
-    """
-    kind = select_schema_kind(tree)
-    schema = _SCHEMA_CACHE.schemas[kind]
-    if not schema.validate(tree):
-        unexplained = EnvelopeError(
-            "schema.violation", place=get_element_position(tree), expected="–", got="libxml2"
-        )
-        raise next(translate_error_log(tree, schema.error_log, kind), unexplained)
-    return kind
 
 
 def list_schema_errors(tree: etree._Element) -> list[EnvelopeError]:

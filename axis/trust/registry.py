@@ -1,9 +1,8 @@
 """Provide an immutable registry of the certificates that may sign for each office.
 
-It implements the rules R1 to R3 of signing authority. A certificate is bound by its SHA-256, never
-by a name in it. It is checked as of the time of acceptance. A later revocation does not affect
-earlier results. A validated path is cached for as long as nothing in it can change, so that a
-package costs one look-up.
+A certificate is bound by its SHA-256, never by a name in it. It is checked as of the time of
+acceptance. A later revocation does not affect earlier results. A validated path is cached for as
+long as nothing in it can change, so that a package costs one look-up.
 """
 
 from __future__ import annotations
@@ -176,7 +175,7 @@ class CertificateRegistry:
     ) -> ValidCertificatePath:
         """Check that a certificate may sign for an office, and return its certificate path.
 
-        The path's ``sources`` are the digests of the CRLs and OCSP responses used (rule R3).
+        The path's ``sources`` are the digests of the CRLs and OCSP responses used.
 
         Raises:
             AxisError: ``certificate.unregistered``: the certificate was not registered then.

@@ -24,7 +24,7 @@ from typing import Final
 from lxml import etree
 
 from axis.envelope.base64 import decode_base64_chunks
-from axis.envelope.package import StepGenerator, run_steps
+from axis.envelope.package import StepGenerator
 from axis.envelope.skeleton import PackageSkeleton
 from axis.errors import AxisError, ErrorLocation
 from axis.trust.algorithms import compute_digest, is_key_compatible, is_valid_signature
@@ -101,25 +101,10 @@ def verify_with_canonical_data(
         AxisError: one of the ``signature.…`` codes, ``certificate.unreadable`` or
             ``certificate.weak-key``; all of them have fault INPUT.
     """
-    return run_steps(verify_signature_in_steps(root, skeleton=skeleton, apart=apart))
-
-
-def verify_signature_in_steps(
-    root: etree._Element,
-    *,
-    skeleton: PackageSkeleton | None = None,
-    apart: Mapping[str, Mapping[str, bytes]] | None = None,
-) -> StepGenerator[tuple[VerifiedSignature, CanonicalSignedData]]:
-    """Verify a package's signature incrementally, yielding after each step.
-
-    The result is the same as that of :func:`verify_with_canonical_data`.
-    """
     claim = parse_signature_cached(root)
-    yield
     certificate = parse_der_certificate(claim.certificate_der)
     signed_info = canonicalize_element(claim.signed_info)
     _verify_signature_value(claim, certificate, signed_info)
-    yield
     content = root if claim.shape is SignatureShape.WHOLE else claim.envelope
     covered = b"".join(canonicalize_unsigned(content, claim.signature))
     restored = [covered] if skeleton is None else skeleton.restore(covered)
@@ -141,6 +126,17 @@ def verify_signature_in_steps(
     return verified, CanonicalSignedData(
         covered, signed_info, claim.value, claim.content.digest, contents
     )
+
+
+def verify_signature_in_steps(
+    root: etree._Element,
+    *,
+    skeleton: PackageSkeleton | None = None,
+    apart: Mapping[str, Mapping[str, bytes]] | None = None,
+) -> StepGenerator[tuple[VerifiedSignature, CanonicalSignedData]]:
+    """Run :func:`verify_with_canonical_data` as a generator, for programs of earlier releases."""
+    yield
+    return verify_with_canonical_data(root, skeleton=skeleton, apart=apart)
 
 
 def compute_attachment_digests(

@@ -14,6 +14,7 @@ from uuid import UUID
 from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
+from axis.delivery.admission.context import ReferenceData
 from axis.delivery.events import PackageResubmissions, process_event
 from axis.delivery.matching.change_targets import list_changed_names
 from axis.delivery.matching.statuses import (
@@ -40,7 +41,8 @@ from axis.errors import AxisError
 from axis.ledger.entry import SealedLedgerEntry
 from axis.ledger.events import LedgerEvent
 from axis.services.packages.records import build_arrival
-from axis.services.packages.validation import ReferenceData, ValidatedPackage, validate_package
+from axis.services.packages.validation import validate_inspected_package
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.trust.inspection.inspect import PackageInspection
 from tests.delivery.builders import (
     NOW,
@@ -254,7 +256,7 @@ class Exchange:
             groups=self.groups,
         )
         inspection = PackageInspection(envelope=envelope, signature=build_signature())
-        validated = validate_package(notice, inspection, reference, now=self.now)
+        validated = validate_inspected_package(notice, inspection, reference, now=self.now)
         if validated.refusal is not None:
             raise AxisError(validated.refusal.code, **validated.refusal.facts)
         return validated

@@ -43,7 +43,7 @@ from axis.services.deliveries.mailbox import (
     list_pending_deliveries,
 )
 from axis.services.packages.commit import RecordedBatch, commit_batch
-from axis.services.packages.validation import validate_package
+from axis.services.packages.validation import validate_inspected_package
 from axis.settings import DatabaseSettings
 from axis.store.bodies import DiskBodyStore
 from axis.store.deliveries import list_package_deliveries
@@ -123,7 +123,7 @@ class World:
                 received_at=self.now,
                 **{"door": "test"} | notice_fields,
             )
-            judged.append(validate_package(notice, examined, reference, now=self.now))
+            judged.append(validate_inspected_package(notice, examined, reference, now=self.now))
         done: RecordedBatch = commit_batch(
             self.engine,
             judged,

@@ -8,6 +8,8 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
+from axis.delivery.admission.context import AdmissionContext
+from axis.delivery.admission.national import keep_listed_routes
 from axis.delivery.admission.policy import SendingPolicy, enforce_policy
 from axis.delivery.transport.routing import NO_SYSTEM, DeliveryRoute
 from axis.directory.errors import (
@@ -29,6 +31,57 @@ _UNKNOWN_ADDRESS_ERRORS: Final = (
     RecipientNotYetError,
     RecipientUnknownError,
 )
+
+
+@dataclass(frozen=True, slots=True)
+class PackageRoutes:
+    """The routes of one package, which :class:`AdmissionResult` describes."""
+
+    routes: tuple[DeliveryRoute, ...]
+    added: tuple[DeliveryRoute, ...]
+    unnamed: tuple[DeliveryRoute, ...] = ()
+    unlisted: tuple[DeliveryRoute, ...] = ()
+    removed: tuple[DeliveryRoute, ...] = ()
+
+
+def route_package(
+    envelope: Envelope, sender_office: str, context: AdmissionContext
+) -> PackageRoutes:
+    """Look up each address of a package in the directory, and return a route to its office.
+
+    A route to an office that no system serves now is held, and is never dropped.
+
+    Raises:
+        AxisError: an address is unknown, or a forwarded package has no local recipient.
+    """
+    reference, groups = context.reference, context.reference.groups
+    router = AddressRouter(
+        directory=reference.directory,
+        now=context.now,
+        document_type=get_document_type(envelope),
+        subunits=describe_addressees(envelope),
+        sender_office=sender_office,
+        vxp_links=reference.vxp_links,
+    )
+    if not context.is_from_peer:
+        routes = build_routes(envelope.addresses, way=router, groups=groups)
+        added = build_routes(envelope.added, way=router, groups=groups) if envelope.added else ()
+        if not reference.vxp_links:
+            return PackageRoutes(routes, added)
+        removed = build_removed_routes(envelope, router, reference.policy)
+        return PackageRoutes(routes, added, removed=removed)
+    forwarded_to = context.forwarded_to
+    routes, added, unnamed = build_peer_routes(envelope, forwarded_to, way=router, groups=groups)
+    unlisted: tuple[DeliveryRoute, ...] = ()
+    if context.is_national:
+        named = build_known_routes(envelope.addresses, way=router, groups=groups)
+        routes, added, unlisted = keep_listed_routes(
+            named, added, forwarded_to, reference.directory, context.now
+        )
+    # A change may have no route at all, and still concern a local office that has the document.
+    if not (routes or unnamed or envelope.is_change):
+        raise build_no_local_recipient_error(envelope, context.system_id)
+    return PackageRoutes(routes, added, unnamed, unlisted)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -171,3 +224,24 @@ def build_removed_routes(
             enforce_policy(policy, *parties, envelope.does, directory=way.directory, at=way.now)
             routes.append(route)
     return tuple(routes)
+
+
+def get_document_type(envelope: Envelope) -> str | None:
+    """Return the name of an envelope's document type, such as ``Công văn``.
+
+    The routing rules of a split office can depend on this name.
+    """
+    return envelope.document_type.type_name if isinstance(envelope, DocumentEnvelope) else None
+
+
+def describe_addressees(envelope: Envelope) -> dict[str, str]:
+    """Return, by address, the fields of a document's ``To`` element that can name a sub-unit."""
+    if not isinstance(envelope, DocumentEnvelope):
+        return {}
+    described = {
+        str(to.organ_id): ", ".join(
+            filter(None, (to.organ_name, to.organization_in_charge, to.organ_add))
+        )
+        for to in envelope.recipients
+    }
+    return {address: text for address, text in described.items() if text}

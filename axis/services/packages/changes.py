@@ -20,7 +20,7 @@ from axis.services.packages.records import (
     build_arrival,
     build_arrival_records,
 )
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.document_references import find_known_documents, find_named_packages
 from axis.store.recording import PackageRecords
 

@@ -41,7 +41,7 @@ from axis.services.packages.peer_headers import parse_download_name
 from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.revision_order import OrderedBatch, check_revision_order
 from axis.services.packages.statuses import prepare_statuses
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.alarms import save_alarm
 from axis.store.engine import transaction
 from axis.store.notifications import PendingNotification, list_pending_notifications

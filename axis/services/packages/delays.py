@@ -15,7 +15,7 @@ from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.values import Package
 from axis.delivery.planning.delays import date_delayed_package, list_sender_packages
 from axis.envelope.values import DocumentEnvelope
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.document_references import find_unmatched_take_backs
 from axis.store.vxp_received import find_listed_times
 

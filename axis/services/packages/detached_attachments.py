@@ -7,7 +7,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.delivery.admission.admit import UploadedAttachmentInfo, UploadIndex
+from axis.delivery.admission.context import UploadedAttachmentInfo, UploadIndex
 from axis.store.detached_attachments import find_uploaded_attachments
 from axis.store.engine import transaction
 from axis.trust.inspection.inspect import PackageInspection

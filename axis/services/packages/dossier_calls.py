@@ -42,7 +42,7 @@ from axis.store.packages import lock_document_ids
 from axis.store.pending_packages import insert_pending_packages
 
 if TYPE_CHECKING:
-    from axis.services.packages.validation import ValidatedPackage
+    from axis.services.packages.verdicts import ValidatedPackage
     from axis.store.bodies import BodyStore
 
 #: A call that the relay has refused is reported and validated again for this long.

@@ -19,7 +19,7 @@ from axis.services.documents.events import load_directory_for, load_documents
 from axis.services.documents.migration import adopt_packages
 from axis.services.packages.delays import find_overtaking_statuses, find_place
 from axis.services.packages.records import build_arrival_records
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.document_references import find_known_documents
 from axis.store.recording import PackageRecords
 

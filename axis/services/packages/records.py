@@ -8,7 +8,8 @@ from dataclasses import replace
 from datetime import datetime
 from uuid import UUID
 
-from axis.delivery.admission.admit import AdmissionResult, describe_addressees, get_document_type
+from axis.delivery.admission.admit import AdmissionResult
+from axis.delivery.admission.routes import describe_addressees, get_document_type
 from axis.delivery.events import PackageArrival
 from axis.delivery.matching.change_targets import list_changed_names
 from axis.delivery.matching.statuses import build_status_entry
@@ -38,7 +39,7 @@ from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
 from axis.ledger.events import RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
 from axis.services.packages.peer_headers import DOC_ID_PREFIX, parse_download_name
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.detached_attachments import PackageAttachmentRecord
 from axis.store.messages import MessageRecord
 from axis.store.recording import PackageRecords

@@ -9,12 +9,12 @@ from datetime import date, timedelta
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.admission.context import ReferenceData
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.envelope.limits import PackageLimits
 from axis.envelope.types.registry import TypeRegistry
 from axis.services.certificates.trust_source import TrustSource
-from axis.services.packages.validation import ReferenceData
 from axis.store.attachments import find_upgrade_time, list_file_blocks
 from axis.store.directory import load_latest_directory, select_directory_version
 from axis.store.directory_groups import load_office_groups

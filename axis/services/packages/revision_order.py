@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import CustomMessage
 from axis.errors import AxisError
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.messages import MessageRevision, RevisionSeries, list_revisions
 
 

@@ -29,7 +29,7 @@ from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents
 from axis.services.packages.delays import place_download
 from axis.services.packages.records import build_arrival, build_arrival_records
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.document_references import find_known_documents, find_named_packages
 from axis.store.documents import LoadDepth, LoadScope, load_former_fetches
 from axis.store.recording import PackageRecords

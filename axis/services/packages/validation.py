@@ -1,95 +1,60 @@
-"""Decide whether a package is accepted, and determine its receivers."""
+"""Validate a submitted package: decide whether it is accepted, and who receives it."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field, replace
-from datetime import date, datetime, timedelta
+from collections.abc import Callable
+from datetime import datetime
 
 from axis.broker.notices import IntakeNotice
-from axis.delivery.admission.admit import NO_UPLOADS, AdmissionResult, UploadIndex, admit_package
-from axis.delivery.admission.national import check_national_list
-from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
-from axis.delivery.matching.change_targets import list_referenced_receivers
-from axis.delivery.matching.references import to_number_reference
-from axis.delivery.model.status_rules import list_receiver_statuses
-from axis.delivery.model.submission import PackageSubmission
-from axis.directory.groups import NO_GROUPS, OfficeGroups
-from axis.directory.inheritance import (
-    find_inherited_offices,
-    find_offices_for_code,
-    find_receiving_successor,
-)
-from axis.directory.moves import REGISTRATION_PERIOD, find_last_time_outside
-from axis.directory.snapshot import Directory
+from axis.delivery.admission import admit, routes, signer
+from axis.delivery.admission.context import NO_UPLOADS, AdmissionContext, ReferenceData, UploadIndex
+from axis.envelope import parsing, schema
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.limits import PackageLimits
-from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import CustomMessage, DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError, Refusal
+from axis.services.packages.verdicts import ValidatedPackage, build_acceptance
+from axis.trust.inspection import inspect, signature
 from axis.trust.inspection.inspect import PackageInspection
-from axis.trust.registry import CertificateRegistry
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ReferenceData:
-    """An immutable snapshot of the reference data that packages are validated against."""
+def validate_submission(
+    notice: IntakeNotice,
+    run_isolated: Callable[..., PackageInspection | Refusal],
+    find_uploads: Callable[[PackageInspection], UploadIndex],
+    reference: ReferenceData,
+    now: datetime,
+) -> ValidatedPackage:
+    """Return the verdict on a package. Nothing is recorded, so a crash here leaves no trace of it.
 
-    directory: Directory
-    registry: CertificateRegistry
-    limits: PackageLimits
-    types: TypeRegistry = field(default_factory=TypeRegistry)
-    policy: SendingPolicy = ALLOW_ALL_POLICY
-    groups: OfficeGroups = NO_GROUPS
-    grace: timedelta = timedelta(0)  #: how long a closed office may still sign
-    moved_on: date | None = None  #: local offices may report on unknown documents up to this date
-    blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
-    vxp_links: frozenset[str] = frozenset()  #: the systems that are links to the national axis
-    #: by link, the keys of the codes that have left the national list
-    delisted: Mapping[str, Collection[str]] = field(default_factory=dict)
-    is_upgraded: bool = False  #: the installation was in use before it inspected attachments
+    ``run_isolated`` passes the package through the given functions in a process with resource
+    limits, because they read untrusted bytes. Each gets the result of the previous one.
 
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ValidatedPackage:
-    """A validated package with its verdict, which is either an admission or a refusal."""
-
-    notice: IntakeNotice
-    inspection: PackageInspection | None  #: None if the package could not be read
-    admission: AdmissionResult | None
-    refusal: Refusal | None
-    refused_before: str | None = None  #: the earlier refusal code, if these bytes were refused
-    #: For changes, statuses and revisions, the closed offices whose documents the sender receives.
-    inherited: frozenset[str] = frozenset()
-    successor: str | None = (
-        None  #: for a revision from a closed office, the office that succeeds it
+    Raises:
+        AxisError: the package or the uploads cannot be read now, so there is no verdict.
+    """
+    inspection = run_isolated(
+        parsing.parse_xml,  # 1. Parse.
+        schema.validate_envelope,  # 2. Validate against the schema.
+        signature.verify_signature,  # 3. Verify the signature.
+        inspect.screen_attachments,  # This also turns the tree into plain values.
     )
-    #: For changes and statuses, the offices that each address in the package resolves to.
-    offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
-    is_before_move: bool = False  #: a status about a document from before the move to this axis
-    moved_at: datetime | None = None  #: see :class:`PackageSubmission`
-    vxp_links: frozenset[str] = frozenset()
-
-    def to_submission(self) -> PackageSubmission:
-        """Return the facts that the rules for documents need. The package must be admitted."""
-        assert self.admission is not None  # noqa: S101
-        notice, from_peer = self.notice, self.admission.from_peer
-        return PackageSubmission(
-            admission=self.admission,
-            system_id=notice.system_id,
-            received_at=notice.received_at,
-            inherited=self.inherited,
-            offices=self.offices,
-            forwarded_to=notice.forwarded_to if from_peer else None,
-            reports_for=notice.reports_for if from_peer else None,
-            is_before_move=self.is_before_move,
-            moved_at=self.moved_at,
-            vxp_links=self.vxp_links,
-            is_repair=notice.is_repair and not from_peer,
+    if isinstance(inspection, Refusal):
+        return ValidatedPackage(notice=notice, inspection=None, admission=None, refusal=inspection)
+    context = _build_context(notice, find_uploads(inspection), reference, now)
+    try:
+        # 4. Check the signer: the certificate and the submitting system act for the sender.
+        sender = signer.check_signer(inspection, context)
+        # 5. Route: find the office and the system behind each address.
+        routing = routes.route_package(inspection.envelope, sender.office_id, context)
+        # 6. Admit. This comes last, because the policies apply to each route.
+        admission = admit.admit_routed_package(inspection, sender, routing, context)
+    except AxisError as error:
+        return ValidatedPackage(
+            notice=notice, inspection=inspection, admission=None, refusal=error.refusal
         )
+    return build_acceptance(notice, inspection, admission, reference, now)
 
 
-def validate_package(
+def validate_inspected_package(
     notice: IntakeNotice,
     inspected: PackageInspection | Refusal | None,
     reference: ReferenceData,
@@ -97,113 +62,32 @@ def validate_package(
     now: datetime,
     parts: UploadIndex = NO_UPLOADS,
 ) -> ValidatedPackage:
-    """Validate a package and return its verdict.
+    """Return the verdict on a package whose steps 1 to 3 are done, as in the simulators.
 
-    Args:
-        notice: the intake notice of the package.
-        inspected: the content of the package, or why it cannot be read; None if it was over the
-            size limit and was not kept.
-        reference: the data to validate against.
-        now: the time that validity periods are compared with.
-        parts: attachments that the sending system uploaded separately and the package refers to.
+    ``inspected`` is None if the package was too large to be stored.
     """
-    inspection: PackageInspection | None = None
-    try:
-        if inspected is None:
-            raise EnvelopeError(
-                "envelope.too-large",
-                limit=reference.limits.package_bytes,
-                expected=f"≤ {reference.limits.package_bytes}",
-                got=notice.size_bytes,
-            )
-        if isinstance(inspected, Refusal):
-            return ValidatedPackage(
-                notice=notice, inspection=None, admission=None, refusal=inspected
-            )
-        inspection = inspected
-        _check_api(notice, inspection.envelope, reference)
-        admission = admit_package(
-            inspection,
-            system_id=notice.system_id,
-            directory=reference.directory,
-            registry=reference.registry,
-            now=now,
-            types=reference.types,
-            policy=reference.policy,
-            grace=reference.grace,
-            groups=reference.groups,
-            parts=parts,
-            forwarded_to=notice.forwarded_to or (),
-            door=notice.door,
-            vxp_links=reference.vxp_links,
-            former_office=notice.former_office,
-        )
-        routes = (*admission.routes, *admission.added)
-        check_national_list(admission.envelope, routes, reference.delisted)
-    except AxisError as error:
-        return ValidatedPackage(
-            notice=notice, inspection=inspection, admission=None, refusal=error.refusal
-        )
-    validated = ValidatedPackage(
-        notice=notice,
-        inspection=inspection,
-        admission=admission,
-        refusal=None,
-        vxp_links=reference.vxp_links,
+    result = inspected or refuse_oversized_package(notice, reference)
+    return validate_submission(notice, lambda *_: result, lambda _: parts, reference, now)
+
+
+def refuse_oversized_package(notice: IntakeNotice, reference: ReferenceData) -> Refusal:
+    """Return the refusal of a package that its API has not stored because of its size."""
+    limit = reference.limits.package_bytes
+    error = EnvelopeError(
+        "envelope.too-large", limit=limit, expected=f"≤ {limit}", got=notice.size_bytes
     )
-    envelope, directory = admission.envelope, reference.directory
-    is_revision = isinstance(envelope, CustomMessage) and envelope.order_key is not None
-    if not (envelope.is_change or envelope.is_status or is_revision):
-        return validated
-    codes = (
-        list_referenced_receivers(envelope)
-        if isinstance(envelope, DocumentEnvelope)
-        else envelope.addresses
+    return error.refusal
+
+
+def _build_context(
+    notice: IntakeNotice, uploads: UploadIndex, reference: ReferenceData, now: datetime
+) -> AdmissionContext:
+    return AdmissionContext(
+        reference=reference,
+        now=now,
+        system_id=notice.system_id,
+        api=notice.door,
+        uploads=uploads,
+        forwarded_to=notice.forwarded_to or (),
+        former_office=notice.former_office,
     )
-    # After a division without a rule, any successor may finish the former office's work.
-    is_progress = (
-        isinstance(envelope, StatusEnvelope)
-        and envelope.status_code.value in list_receiver_statuses()
-    )
-    validated = replace(
-        validated,
-        inherited=find_inherited_offices(
-            directory, admission.sender_office, now, undecided=is_progress
-        ),
-        successor=find_receiving_successor(directory, envelope.sender.organ_id, now)
-        if is_revision
-        else None,
-        offices={code: find_offices_for_code(directory, code, now) for code in codes},
-    )
-    return _add_move_history(validated, admission, reference, now)
-
-
-def _add_move_history(
-    validated: ValidatedPackage, admission: AdmissionResult, reference: ReferenceData, now: datetime
-) -> ValidatedPackage:
-    """Add whether the document of a status or change may have been sent without this axis."""
-    status, links = admission.envelope, reference.vxp_links
-    senders = {admission.sender_office, *validated.inherited}
-    if not (links or reference.moved_on):
-        return validated
-    if not isinstance(status, StatusEnvelope):
-        at = find_last_time_outside(reference.directory, senders, links, now)
-        return replace(validated, moved_at=at)
-    issued_on = to_number_reference(status.response_for).issued_on
-
-    def find_move(office_ids: Iterable[str]) -> datetime | None:
-        at = find_last_time_outside(reference.directory, office_ids, links, now)
-        is_earlier = at and (issued_on is None or issued_on <= (at + REGISTRATION_PERIOD).date())
-        return at if is_earlier else None
-
-    moved_at = find_move(senders)
-    is_old = bool(issued_on and reference.moved_on and issued_on <= reference.moved_on)
-    is_old |= bool(moved_at and find_move(validated.offices[status.addresses[0]]))
-    return replace(validated, is_before_move=is_old, moved_at=moved_at)
-
-
-def _check_api(notice: IntakeNotice, envelope: Envelope, reference: ReferenceData) -> None:
-    """Refuse a package that bypasses the API which creates and checks packages of its type."""
-    api = reference.types.rules_of(envelope).send.api
-    if api not in (None, notice.door) and not reference.directory.is_peer(notice.system_id):
-        raise AxisError("type.wrong-api", type=envelope.type, api=api)

@@ -9,7 +9,7 @@ from typing import Final
 from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import IntakeNotice
 from axis.services.packages.commit import RecordedBatch
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.workers.relay.stages import StageTimer
 
 #: Maximum deliveries per transaction, unless a single package has more receivers. This keeps a

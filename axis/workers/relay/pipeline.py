@@ -35,7 +35,7 @@ from axis.broker.notices import (
 )
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import DELIVERY_EXCHANGE, INTAKE_QUEUE, get_delay_queue, get_system_queue
-from axis.delivery.admission.admit import NO_UPLOADS
+from axis.delivery.admission.context import NO_UPLOADS, ReferenceData
 from axis.delivery.transport.lanes import PriorityLane
 from axis.delivery.transport.quarantine import QuarantinePolicy
 from axis.errors import AxisError, FaultCategory
@@ -44,7 +44,8 @@ from axis.services.attachments.inspection.guard import AttachmentGuard
 from axis.services.packages.commit import RecordedBatch, commit_batch
 from axis.services.packages.detached_attachments import load_detached_attachments
 from axis.services.packages.reference_data import ReferenceDataCache
-from axis.services.packages.validation import ReferenceData, ValidatedPackage, validate_package
+from axis.services.packages.validation import validate_inspected_package
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.bodies.errors import BodyCorruptError
 from axis.store.deliveries import mark_offered
 from axis.store.engine import transaction
@@ -240,7 +241,9 @@ class RelayPipeline:
                     results.append(each)
                     continue
                 parts = uploaded.get(notice.system_id, NO_UPLOADS)
-                validated = validate_package(notice, each, reference, now=self.clock(), parts=parts)
+                validated = validate_inspected_package(
+                    notice, each, reference, now=self.clock(), parts=parts
+                )
                 results.append(self._screen_attachments(validated, policy))
         return results
 

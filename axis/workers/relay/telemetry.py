@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
 from axis.metrics import increment_counter, observe_histogram
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.tracing import ROOT_SPAN_NAME, is_tracing, record_span
 from axis.workers.relay.batches import BatchOutcome
 

@@ -9,13 +9,10 @@ from datetime import timedelta
 import pytest
 import tomli_w
 
-from axis.delivery.admission.admit import (
-    AdmissionResult,
-    AdmittedAttachment,
-    UploadedAttachmentInfo,
-    admit_package,
-)
+from axis.delivery.admission.admit import AdmissionResult, admit_package
+from axis.delivery.admission.context import UploadedAttachmentInfo
 from axis.delivery.admission.policy import parse_policy
+from axis.delivery.admission.signer import AdmittedAttachment
 from axis.delivery.admission.types import require_status_used
 from axis.delivery.transport.lanes import PriorityLane
 from axis.delivery.transport.routing import DeliveryRoute

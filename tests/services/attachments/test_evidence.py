@@ -106,7 +106,7 @@ async def test_readings_that_disagree_are_an_alarm_on_record(
         )
 
     axis = axis_on_postgresql
-    monkeypatch.setattr("axis.trust.inspection.inspect.compare_verifiers", disagree)
+    monkeypatch.setattr("axis.trust.inspection.signature.compare_verifiers", disagree)
     async with axis.running():
         ticket = await axis.submit(axis.sign(G22, package(document())), system="vpcp")
         answer = await axis.verdict(ticket.package_id)

@@ -9,7 +9,7 @@ from axis.broker.consumer import ConsumedMessage
 from axis.workers.relay.batches import BatchOutcome, ValidatedBatch
 
 if TYPE_CHECKING:
-    from axis.services.packages.validation import ValidatedPackage
+    from axis.services.packages.verdicts import ValidatedPackage
 
 
 def taken(tag: int) -> ConsumedMessage:

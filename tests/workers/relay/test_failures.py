@@ -44,7 +44,7 @@ async def set_aside(axis: Installation, package_ids: Collection[UUID]) -> list[P
             await asyncio.sleep(0.05)
 
 
-@pytest.mark.parametrize("step", ["validate_package", "commit_batch"])
+@pytest.mark.parametrize("step", ["validate_inspected_package", "commit_batch"])
 async def test_a_package_that_wakes_a_bug_is_set_aside_and_its_neighbours_are_judged(
     axis: Installation, monkeypatch: pytest.MonkeyPatch, step: str
 ) -> None:
@@ -54,7 +54,9 @@ async def test_a_package_that_wakes_a_bug_is_set_aside_and_its_neighbours_are_ju
 
     def broken(*args, **kwargs):
         judged = (
-            [args[0]] if step == "validate_package" else [package.notice for package in args[1]]
+            [args[0]]
+            if step == "validate_inspected_package"
+            else [package.notice for package in args[1]]
         )
         if culprits & {notice.package_id for notice in judged}:
             raise KeyError("a bug")

@@ -12,7 +12,8 @@ from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
 from axis.envelope.values import StatusCode
-from axis.services.packages.validation import ValidatedPackage, validate_package
+from axis.services.packages.validation import validate_inspected_package
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.trust.inspection.inspect import inspect_package
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import Installation, build
@@ -82,7 +83,7 @@ def test_a_successor_reports_under_the_old_code_and_takes_nothing_back_under_it(
             received_at=now,
         )
         read = inspect_package(body, limits=reference.limits, second_opinion=False)
-        return validate_package(notice, read, reference, now=now)
+        return validate_inspected_package(notice, read, reference, now=now)
 
     registered = judged(StatusCode.REGISTERED, H14, "khac")
     assert registered.admission is not None, registered.refusal

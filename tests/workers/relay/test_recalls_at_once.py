@@ -15,7 +15,8 @@ import sqlalchemy as sa
 from axis.broker.notices import IntakeNotice
 from axis.envelope.values import BusinessType, DocumentEnvelope
 from axis.services.packages.commit import commit_batch
-from axis.services.packages.validation import ValidatedPackage, validate_package
+from axis.services.packages.validation import validate_inspected_package
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import open_engine, transaction
 from axis.trust.inspection.inspect import inspect_package
@@ -46,7 +47,7 @@ def judged(axis: Installation, envelope: DocumentEnvelope) -> ValidatedPackage:
     )
     reference = axis.make_worker().reference.get_current()
     read = inspect_package(body, limits=reference.limits, second_opinion=False)
-    return validate_package(notice, read, reference, now=now)
+    return validate_inspected_package(notice, read, reference, now=now)
 
 
 @pytest.mark.parametrize("is_recall_first", [False, True])

@@ -18,6 +18,7 @@ from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
 from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import DeliveryNotice, IntakeNotice, parse_notice
 from axis.broker.topology import get_intake_queue, get_system_queue
+from axis.delivery.admission.context import ReferenceData
 from axis.delivery.document_state import DocumentState
 from axis.delivery.model.ids import PACKAGE_ID_NAMESPACE
 from axis.delivery.model.values import Delivery
@@ -44,7 +45,7 @@ from axis.services.packages.commit import RecordedBatch, commit_batch
 from axis.services.packages.detached_attachments import load_detached_attachments
 from axis.services.packages.intake import submit_package
 from axis.services.packages.reference_data import ReferenceDataCache
-from axis.services.packages.validation import ReferenceData, validate_package
+from axis.services.packages.validation import validate_inspected_package
 from axis.services.reports import tasks
 from axis.services.retention.classes import build_retention_rules
 from axis.services.retention.purge import purge_expired_bodies
@@ -99,7 +100,7 @@ def relay_batch(
     validated = []
     for notice, examined in batch:
         parts = uploads.get(notice.system_id, {})
-        package = validate_package(notice, examined, reference, now=now, parts=parts)
+        package = validate_inspected_package(notice, examined, reference, now=now, parts=parts)
         if package.admission is not None:
             read = partial(axis.bodies.read, bytes.fromhex(notice.digest))
             admission = guard.inspect(package.admission, read, notice.system_id, policy)

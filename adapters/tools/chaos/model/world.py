@@ -35,6 +35,7 @@ from adapters.tools.chaos.model.loop import SimulatedLoop
 from adapters.tools.chaos.model.packages import GROUP_ADDRESS, ModelPackage, ModelPackageCache
 from adapters.tools.chaos.model.records import DatabaseSnapshot, read_snapshot
 from axis.broker.notices import IntakeNotice
+from axis.delivery.admission.context import ReferenceData
 from axis.delivery.model.ids import derive_package_id
 from axis.delivery.model.values import Delivery
 from axis.delivery.transport.lanes import PriorityLane
@@ -43,7 +44,6 @@ from axis.errors import AxisError, FaultCategory, Refusal
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.packages.peer_headers import parse_peer_headers
 from axis.services.packages.urgency import PriorityScanner
-from axis.services.packages.validation import ReferenceData
 from axis.trust.inspection.inspect import PackageInspection
 
 T = TypeVar("T")

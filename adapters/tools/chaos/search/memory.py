@@ -40,7 +40,7 @@ from axis.directory.snapshot import Directory
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.services.packages.records import build_arrival
-from axis.services.packages.validation import ValidatedPackage
+from axis.services.packages.verdicts import ValidatedPackage
 
 _MAX_SCHEDULER_ROUNDS: Final = 5
 

@@ -16,6 +16,7 @@ from adapters.tools.chaos.search.papers import (
     PAPERS,
 )
 from axis.broker.notices import IntakeNotice
+from axis.delivery.admission.context import ReferenceData
 from axis.delivery.model.document import Document
 from axis.delivery.model.document_set import DocumentSet
 from axis.delivery.model.ids import derive_package_id
@@ -27,7 +28,7 @@ from axis.directory.groups import OfficeGroups
 from axis.directory.importing import plan_office_import
 from axis.directory.values import MAX_TIMESTAMP, GroupFact, MemberFact, ReceiveMethod
 from axis.envelope.limits import PackageLimits
-from axis.services.packages.validation import ReferenceData, validate_package
+from axis.services.packages.validation import validate_inspected_package
 from axis.trust.inspection.inspect import PackageInspection
 from axis.trust.legacy import build_unsigned_result
 
@@ -101,7 +102,7 @@ class Scene:
         reference = ReferenceData(
             directory=directory, registry=registry, limits=PackageLimits(), groups=self._groups
         )
-        validated = validate_package(notice, inspection, reference, now=self.now)
+        validated = validate_inspected_package(notice, inspection, reference, now=self.now)
         return (
             validated.refusal.code if validated.refusal else self.axis.submit(validated, self.now)
         )

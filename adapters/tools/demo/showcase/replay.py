@@ -14,6 +14,7 @@ import sqlalchemy as sa
 from adapters.tools.demo.showcase.documents import OutgoingPackage
 from axis import VIETNAM_TIMEZONE
 from axis.broker.notices import IntakeNotice
+from axis.delivery.admission.context import ReferenceData
 from axis.delivery.model.ids import derive_package_id
 from axis.delivery.transport.states import DeliveryEvent
 from axis.directory.reach import LastSystemActivity
@@ -27,7 +28,8 @@ from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_st
 from axis.services.installation.resources import open_sealer
 from axis.services.packages.commit import RecordedBatch, commit_batch
 from axis.services.packages.reference_data import ReferenceDataCache
-from axis.services.packages.validation import ReferenceData, ValidatedPackage, validate_package
+from axis.services.packages.validation import validate_inspected_package
+from axis.services.packages.verdicts import ValidatedPackage
 from axis.services.reports.statistics.counting import HourlyAggregator
 from axis.services.search.indexing import SearchIndexer
 from axis.services.systems.calls import record_last_requests
@@ -164,7 +166,7 @@ class ReplayedAxis:
             received_at=self.now - _VALIDATION_TIME,
         )
         (inspected,) = self._inspectors.inspect_packages([package.content], reference.types)
-        validated = validate_package(notice, inspected, reference, now=self.now)
+        validated = validate_inspected_package(notice, inspected, reference, now=self.now)
         if validated.admission is None:
             return validated
         policy = self._guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)

@@ -8,11 +8,9 @@ from dataclasses import replace
 from functools import partial
 from typing import IO
 
-from axis.delivery.admission.admit import (
-    AdmissionResult,
-    AdmittedAttachment,
-)
+from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.admission.national import check_national_attachments
+from axis.delivery.admission.signer import AdmittedAttachment
 from axis.delivery.transport.quarantine import QuarantinePolicy
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.findings import ScreenedAttachment
