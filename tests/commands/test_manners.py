@@ -7,6 +7,7 @@ import io
 import json
 import os
 import pty
+import re
 import shutil
 import subprocess
 import sys
@@ -229,6 +230,19 @@ def _on_a_terminal(
         pass  # Linux reports a closed pseudo-terminal this way
     os.close(ours)
     return shown.decode().replace("\r\n", "\n"), process.wait(60)
+
+
+def test_the_progress_bar_follows_work_that_starts_again_and_is_only_shown_on_a_terminal():
+    program = (
+        "from axis.commands.support.ledger_files import show_progress_bar\n"
+        "with show_progress_bar('verify') as progress:\n"
+        "    for step in (0, 0), (1, 4), (4, 4), (1, 2), (2, 2): progress(*step)"
+    )
+    call = [sys.executable, "-c", program]
+    shown, _ = _on_a_terminal(call)
+    assert re.findall(r"(\d+)%", shown)[-4:] == ["25", "100", "50", "100"]
+    piped = subprocess.run(call, cwd=CHECKOUT, capture_output=True, check=True)
+    assert piped.stdout + piped.stderr == b""
 
 
 def test_outside_a_command_output_is_not_paged(capsys: pytest.CaptureFixture[str]):

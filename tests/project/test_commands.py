@@ -53,7 +53,7 @@ def test_an_unknown_command_is_a_usage_error():
     assert done.returncode == 2
 
 
-HEAVY = {"lxml", "alembic", "aio_pika", "cryptography", "signxml", "xmlschema", "psycopg", "rich"}
+HEAVY = {"lxml", "alembic", "aio_pika", "cryptography", "signxml", "xmlschema", "psycopg"}
 
 
 def _loaded_by(code: str) -> set[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 import unicodedata
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -198,13 +199,12 @@ def show_progress_bar(
     title: str, *, is_hidden: bool = False
 ) -> Iterator[Callable[[int, int], None]]:
     """Show a progress bar on stderr while the block runs, if stderr is a terminal."""
-    from rich.console import Console
-    from rich.progress import Progress
+    is_hidden = is_hidden or not sys.stderr.isatty()
+    with click.progressbar(length=1, label=title, file=sys.stderr, hidden=is_hidden) as bar:
 
-    console = Console(stderr=True)
-    if is_hidden or not console.is_terminal:
-        yield lambda done, size: None
-        return
-    with Progress(console=console, redirect_stdout=False) as bar:
-        task = bar.add_task(title, total=None)
-        yield lambda done, size: bar.update(task, completed=done, total=size)
+        def show(done: int, size: int) -> None:
+            # click counts steps towards a fixed length, but our work can grow or start again.
+            bar.length, bar.pos, bar.finished = size, done - 1, False
+            bar.update(1)
+
+        yield show

@@ -111,7 +111,7 @@ def test_processes_share_common_libraries_and_import_no_unused_ones(tmp_path: Pa
     assert process.returncode == 0
     imports = Counter(re.findall(r"\| +(\w+)$", log.read_text("utf-8"), re.MULTILINE))
     once = ("sqlalchemy", "aiormq", "httpx", "prometheus_client", "click", "alembic", "jinja2")
-    never = ("xmlschema", "signxml", "pyhanko", "joserfc", "fpdf", "openpyxl", "rich")
+    never = ("xmlschema", "signxml", "pyhanko", "joserfc", "fpdf", "openpyxl")
     assert {name: imports[name] for name in once} == dict.fromkeys(once, 1)
     assert not imports.keys() & never
 
