@@ -178,7 +178,8 @@ def test_the_python_client_installs_without_the_axis_and_does_all_that_its_page_
         assert "No matching distribution" in got.stderr, got.stderr
         pytest.skip(f"no package index can be reached: {got.stderr.strip()[-200:]}")
     packages = home / f"lib/python{sys.version_info[0]}.{sys.version_info[1]}/site-packages"
-    assert len(list(packages.glob("*.dist-info"))) <= 15  # as its page says
+    stated = re.search(r"installs (\d+) Python packages", page.read_text(encoding="utf-8"))[1]
+    assert len(list(packages.glob("*.dist-info"))) <= int(stated)
     assert sum(file.stat().st_size for file in packages.rglob("*") if file.is_file()) < 40 * MIB
     shutil.copy(PROGRAMS / "bad_days.py", tmp_path)
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
