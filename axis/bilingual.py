@@ -1,14 +1,15 @@
-"""A text in both of the product's languages."""
+"""Define a text in both of the product's languages, and take such texts from the catalogue."""
 
 from __future__ import annotations
 
 import warnings
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, Self
 
 import msgspec
 
 from axis.errors import Lang
+from axis.translations import find_translation
 
 
 class BilingualText(msgspec.Struct, frozen=True, kw_only=True, array_like=True):
@@ -17,6 +18,11 @@ class BilingualText(msgspec.Struct, frozen=True, kw_only=True, array_like=True):
     en: str
     vi: str
 
+    @classmethod
+    def from_text(cls, text: BilingualText, **fields: Any) -> Self:
+        """Return the same two texts as an instance of a subclass, with its further fields."""
+        return cls(en=text.en, vi=text.vi, **fields)
+
     def in_language(self, lang: Lang) -> str:
         """Return the text in the given language."""
         return self.vi if lang == "vi" else self.en
@@ -24,6 +30,18 @@ class BilingualText(msgspec.Struct, frozen=True, kw_only=True, array_like=True):
     def map(self, change: Callable[[str], str]) -> BilingualText:
         """Return the result of the same change to both texts."""
         return type(self)(en=change(self.en), vi=change(self.vi))
+
+    def format(self, /, **values: object) -> BilingualText:
+        """Fill in the ``{name}`` fields. A bilingual value gives each text its own language."""
+
+        def fill(lang: Lang) -> str:
+            shown = {
+                name: value.in_language(lang) if isinstance(value, BilingualText) else value
+                for name, value in values.items()
+            }
+            return self.in_language(lang).format_map(shown)
+
+        return translated(fill)
 
     if not TYPE_CHECKING:  # for programs that were written when the label tables held tuples
 
@@ -48,6 +66,18 @@ class VietnameseFirstText(BilingualText, frozen=True):
 
     def __hash__(self) -> int:
         return hash(BilingualText(en=self.en, vi=self.vi))
+
+
+def localize(text: str, /, *, context: str = "", **values: object) -> BilingualText:
+    """Return an English text together with its translation from the catalogue.
+
+    Args:
+        text: a literal, so that it is found when the catalogue is updated.
+        context: distinguishes the uses of an English text that has several translations.
+        values: fill the ``{name}`` fields. Without values, the result is still a template.
+    """
+    both = BilingualText(en=text, vi=find_translation(text, context))
+    return both.format(**values) if values else both
 
 
 def translated(describe: Callable[[Lang], str]) -> BilingualText:

@@ -1,8 +1,8 @@
-"""Update the translations of the command line: ``python -m tests.project.catalogue``.
+"""Update the catalogue of translations: ``python -m tests.project.catalogue``.
 
-Texts are collected from the commands, from calls of ``translate`` in the code, and from click.
-Existing translations are kept and unused ones removed; new texts are added without a translation,
-and a test lists them.
+Texts are collected from the commands, from calls of ``localize``, ``say`` and ``translate`` in the
+code and the templates, and from click. Existing translations are kept and unused ones removed. New
+texts are added without a translation, and a test lists them.
 """
 
 from __future__ import annotations
@@ -12,16 +12,18 @@ import io
 import sys
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 from typing import Final
 
 import click
-from babel.messages.catalog import Catalog
+import jinja2
+from babel.messages.catalog import Catalog, Message
 from babel.messages.mofile import write_mo
 from babel.messages.pofile import read_po, write_po
 
 from axis.commands.support.confirmation import CONFIRMATION_WARNINGS
-from axis.commands.support.language import GETTEXT_DOMAIN, LOCALE_FOLDER, iter_help_texts
+from axis.commands.support.language import CLICK_DOMAIN, iter_help_texts
 from axis.commands.support.output import humanize_identifier
 from axis.delivery.transport import states
 from axis.delivery.transport.lanes import PriorityLane
@@ -35,19 +37,24 @@ from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.reconciliation import DiscrepancyKind
 from axis.services.peers.link_status import LinkState
 from axis.store.access_log import SigninEvent
+from axis.translations import GETTEXT_DOMAIN, LOCALE_FOLDER
 from axis.trust.inspection.explain import InspectionOutcome
 from axis.trust.registry import CertificateState
 from cli import SECTIONS, SUMMARIES, SUMMARIES_BELOW, axis
+from tests.support.paths import CHECKOUT
 from tests.support.project import commands, committed, list_nodes
 
 FILE: Final = LOCALE_FOLDER / "vi" / "LC_MESSAGES" / f"{GETTEXT_DOMAIN}.po"
-COMPILED: Final = FILE.with_suffix(".mo")
 HEADER: Final = """\
-What the command line says, in Vietnamese. A text in English is its own key.
+The Vietnamese labels and sentences. An English text, with its context if any, is the key.
+An entry that is marked as fuzzy awaits a translator, and users see its English text.
 Renew with: .venv/bin/python -m tests.project.catalogue"""
 
 #: Functions whose first argument is a text for people.
 SPEAKERS: Final = frozenset({"translate", "print_message", "print_result"})
+
+#: In these folders, ``say`` gives a text in the language of a page.
+PAGE_FOLDERS: Final = ()
 
 #: Functions that print a table; ``columns=`` are its headings.
 TABLES: Final = frozenset({"print_rows"})
@@ -55,9 +62,8 @@ TABLES: Final = frozenset({"print_rows"})
 #: Functions that print an object; the names of its fields are in a dict in the same function.
 SHEETS: Final = frozenset({"print_fields"})
 
-#: Texts that are translated through a variable: click's own, verdicts, and names of fields.
+#: Texts that are translated through a variable: verdicts, and names of fields.
 BY_VARIABLE: Final = (
-    "required",
     *(verdict.value for verdict in CheckStatus),
     *(outcome.value for outcome in InspectionOutcome),
     *("event", "time", "index", "log", "prev", "reason", "status", "weak", "leaf", "leaf hash"),
@@ -124,6 +130,7 @@ BY_VARIABLE: Final = (
 Key = str | tuple[str, str]
 
 
+@cache
 def said() -> dict[Key, str]:
     """Return every text of the command line with its places; a pair is singular and plural."""
     found: dict[Key, str] = {}
@@ -162,9 +169,73 @@ def _texts() -> Iterator[tuple[Key, str]]:
             yield text, "field"
     for text in BY_VARIABLE:
         yield text, "word"
+    for text in _list_click_texts():
+        yield text, "click"
+
+
+@cache
+def _list_click_texts() -> list[Key]:
+    texts: list[Key] = ["required"]  # click translates it through a variable
     for path in sorted(Path(click.__file__).parent.glob("*.py")):
-        for text in _arguments(path.read_text(encoding="utf-8"), {"_", "ngettext"}):
-            yield text, "click"
+        texts += _arguments(path.read_text(encoding="utf-8"), {"_", "ngettext"})
+    return texts
+
+
+@cache
+def collect_texts() -> dict[tuple[Key, str], str]:
+    """Return every text with its context, and the first place where it is used."""
+    found = {(text, ""): place for text, place in said().items()}
+    for path in committed("axis/*.py", "adapters/*.py", "adapters/*.html"):
+        for key in list_labels(path):
+            found.setdefault(key, path.relative_to(CHECKOUT).as_posix())
+    return found
+
+
+def list_labels(path: Path) -> list[tuple[str, str]]:
+    """Return the texts of a module or a template, with their contexts."""
+    return [
+        (text, context)
+        for text, context, _ in list_label_calls(path)
+        if text is not None and context is not None
+    ]
+
+
+@cache
+def list_label_calls(path: Path) -> list[tuple[str | None, str | None, set[str]]]:
+    """Return the text, the context and the names of the values of each ``localize`` and ``say``.
+
+    The text or the context is None if it is not a literal.
+    """
+    source = path.read_text(encoding="utf-8")
+    is_page = path.relative_to(CHECKOUT).as_posix().startswith(PAGE_FOLDERS)
+    names = ("localize", "say") if is_page else ("localize",)
+    if not any(f"{name}(" in source for name in names):
+        return []
+    if path.suffix == ".html":
+        calls = [
+            (call.args[0], {each.key: each.value for each in call.kwargs})
+            for call in jinja2.Environment().parse(source).find_all(jinja2.nodes.Call)
+            if getattr(call.node, "name", "") in names
+        ]
+    else:
+        calls = [
+            (call.args[0], {each.arg: each.value for each in call.keywords})
+            for call in list_nodes(source)
+            if isinstance(call, ast.Call)
+            and getattr(call.func, "id", getattr(call.func, "attr", "")) in names
+        ]
+    return [
+        (
+            _read_literal(text),
+            _read_literal(keywords["context"]) if "context" in keywords else "",
+            keywords.keys() - {"context"},
+        )
+        for text, keywords in calls
+    ]
+
+
+def _read_literal(node: object) -> str | None:
+    return node.value if isinstance(node, ast.Constant | jinja2.nodes.Const) else None
 
 
 def _arguments(source: str, names: frozenset[str] | set[str]) -> Iterator[Key]:
@@ -231,7 +302,22 @@ def read() -> Catalog:
 
 def renewed(known: Catalog) -> Catalog:
     """Return a catalogue of exactly the texts in use, with the known translations."""
-    fresh = Catalog(
+    fresh = _create_catalogue()
+    for (key, context), place in collect_texts().items():
+        before = known.get(key if isinstance(key, str) else key[0], context or None)
+        empty = ("",) if isinstance(key, tuple) else ""
+        fresh.add(
+            key,
+            before.string if before else empty,
+            flags=["fuzzy"] if before and before.fuzzy else [],
+            auto_comments=[place],
+            context=context or None,
+        )
+    return fresh
+
+
+def _create_catalogue() -> Catalog:
+    return Catalog(
         locale="vi",
         domain=GETTEXT_DOMAIN,
         project="axis",
@@ -244,11 +330,6 @@ def renewed(known: Catalog) -> Catalog:
         revision_date=datetime(2026, 1, 1, tzinfo=UTC),
         fuzzy=False,
     )
-    for key, place in said().items():
-        before = known.get(key if isinstance(key, str) else key[0])
-        empty = ("",) if isinstance(key, tuple) else ""
-        fresh.add(key, before.string if before else empty, auto_comments=[place])
-    return fresh
 
 
 def po(catalog: Catalog) -> bytes:
@@ -258,30 +339,42 @@ def po(catalog: Catalog) -> bytes:
     return opened.getvalue()
 
 
-def mo(catalog: Catalog) -> bytes:
-    """Return a catalogue as the file that gettext reads."""
-    opened = io.BytesIO()
-    write_mo(opened, catalog)
-    return opened.getvalue()
+def compile_catalogue(catalog: Catalog) -> dict[Path, bytes]:
+    """Return the compiled files of the axis and of click, without the fuzzy entries."""
+    own, clicks = _create_catalogue(), _create_catalogue()
+    for message in catalog:
+        if message.id and not message.pluralizable:
+            own[message.id] = message
+        if not message.context and message.id in _list_click_texts():
+            clicks[message.id] = message
+    files = {}
+    for domain, part in ((GETTEXT_DOMAIN, own), (CLICK_DOMAIN, clicks)):
+        write_mo(opened := io.BytesIO(), part)
+        files[FILE.with_name(f"{domain}.mo")] = opened.getvalue()
+    return files
 
 
 def renew() -> list[str]:
-    """Write both files; return what has no translation yet."""
+    """Write the catalogue and its compiled files; return the texts without a translation."""
     catalog = renewed(read())
     FILE.write_bytes(po(catalog))
-    COMPILED.write_bytes(mo(read()))
+    for path, compiled in compile_catalogue(read()).items():
+        path.write_bytes(compiled)
     return untranslated(catalog)
 
 
 def untranslated(catalog: Catalog) -> list[str]:
-    """Return the texts without a translation."""
+    """Return the texts that have no translation, and are not marked as awaiting one."""
     return [
-        str(message.id) for message in catalog if message.id and not all(_strings(message.string))
+        str(message.id)
+        for message in catalog
+        if message.id and not message.fuzzy and not get_translation(message)
     ]
 
 
-def _strings(string: str | tuple[str, ...]) -> tuple[str, ...]:
-    return (string,) if isinstance(string, str) else string
+def get_translation(message: Message) -> str:
+    """Return the translation of an entry. Vietnamese has only one plural form."""
+    return message.string if isinstance(message.string, str) else message.string[0]
 
 
 if __name__ == "__main__":

@@ -56,7 +56,7 @@ def client_site(tmp_path_factory):
     runpy.run_path(str(folder / "aliases.py"))["write_client_packages"](site)
     sources = project["tool"]["hatch"]["build"]["targets"]["wheel"]["force-include"]
     for source, target in sources.items():
-        (site / target).parent.mkdir(exist_ok=True)
+        (site / target).parent.mkdir(parents=True, exist_ok=True)
         (site / target).symlink_to((folder / source).resolve())
     return site
 

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from babel.messages.pofile import read_po
 from pymdownx.slugs import slugify
 
 import adapters  # noqa: F401  adds its part of the catalogue
@@ -17,6 +16,7 @@ from axis.commands.support.language import translate
 from axis.errors import AxisError, load_error_catalogue
 from axis.settings import Settings
 from axis.workers.serve.prepare import write_running_settings
+from tests.project import catalogue
 from tests.project.pages import REFERENCE
 
 ROOT = manual.SOURCE_FOLDER
@@ -27,8 +27,7 @@ CHECKOUT_ONLY = "pip install swift"
 def iter_texts() -> Iterator[str]:
     for name in ("axis/errors.toml", "axis/error_details.toml", "adapters/errors.toml"):
         yield from re.findall(r"(?m)^[^#].* = .*", (ROOT / name).read_text())
-    with (ROOT / "axis/commands/locale/vi/LC_MESSAGES/axis.po").open("rb") as file:
-        yield from (f"{message.id} {message.string}" for message in read_po(file))
+    yield from (f"{message.id} {message.string}" for message in catalogue.read())
     for unit in (ROOT / "deploy/systemd").iterdir():
         for page in re.findall(rf"file:{manual.INSTALLED_MANUAL}/(.*)\.html", unit.read_text()):
             yield f"docs/{page}.md"

@@ -106,6 +106,14 @@ def test_a_result_holds_only_for_the_files_that_were_checked(project):
     assert (code, results, call.split()[0]) == (0, passed, "second")
 
 
+def test_a_text_that_awaits_a_translator_stops_a_release(project):
+    entry = 'msgid "Send"\nmsgstr "Gửi"\n'
+    for mark, result in (("#, fuzzy, python-format\n", "failed"), ("", "passed")):
+        (project.checkout / "axis.po").write_text(mark + entry, encoding="utf-8")
+        project.commit(result)
+        assert project.run("translations")[1] == {"translations": result}
+
+
 def test_the_seed_is_kept_after_a_fix(project):
     (before,) = project.run("search-random", FAIL="--seed")[2]
     project.commit("fixed")

@@ -1,8 +1,8 @@
-"""Translate the command line's English texts with gettext catalogues.
+"""Translate the command line's English texts with the gettext catalogue.
 
 The English text is the key. Help is looked up by paragraph, so that a line that many commands
-share is translated once. Click's own messages go through the same catalogue. A text that is missing
-in the catalogue is shown in English; a test checks that none is missing.
+share is translated once. Click translates its own messages with the ``gettext`` module, which
+reads a whole file at once, so they are also compiled into a small file of their own.
 """
 
 from __future__ import annotations
@@ -15,16 +15,15 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from copy import copy
 from itertools import islice
-from pathlib import Path
 from typing import Final, Literal, TypeVar
 
 import click
 
 from axis.manual import resolve_manual_references
 from axis.plurals import MessageTemplate
+from axis.translations import LOCALE_FOLDER, find_translation
 
-GETTEXT_DOMAIN: Final = "axis"
-LOCALE_FOLDER: Final = Path(__file__).parents[1] / "locale"
+CLICK_DOMAIN: Final = "click"
 
 #: The global options of ``axis``. No subcommand has options with these names.
 _GLOBAL_OPTIONS: Final = ("--lang", "--config")
@@ -87,8 +86,8 @@ def activate_language(lang: str) -> Iterator[None]:
     """
     before, domain = os.environ.get("LANGUAGE"), gettext.textdomain()
     os.environ["LANGUAGE"] = lang
-    gettext.bindtextdomain(GETTEXT_DOMAIN, LOCALE_FOLDER)
-    gettext.textdomain(GETTEXT_DOMAIN)
+    gettext.bindtextdomain(CLICK_DOMAIN, LOCALE_FOLDER)
+    gettext.textdomain(CLICK_DOMAIN)
     try:
         yield
     finally:
@@ -106,7 +105,8 @@ def get_current_language() -> Literal["vi", "en"]:
 
 def translate(text: str) -> str:
     """Translate a message into the active language."""
-    translated = resolve_manual_references(gettext.gettext(text)) if text.strip() else text
+    translated = find_translation(text) if get_current_language() == "vi" else text
+    translated = resolve_manual_references(translated)
     return MessageTemplate(translated) if "{" in translated else translated
 
 
