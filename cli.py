@@ -525,7 +525,7 @@ def main() -> None:
     sys.exit(code)
 
 
-def _run(lang: str) -> int:
+def _run(lang: Lang) -> int:
     try:
         # click returns the code of ``context.exit`` here, else the command's result, which is None.
         code = axis.main(prog_name="axis", standalone_mode=False)
@@ -561,14 +561,13 @@ def _run(lang: str) -> int:
     return code if isinstance(code, int) else 0
 
 
-def _show_bug(lang: str) -> int:
+def _show_bug(lang: Lang) -> int:
     """Print the traceback of an unexpected error and return the internal-error exit code."""
     from traceback import format_exc
 
     click.echo(redact_passwords(format_exc()), err=True, nl=False)
     bug = AxisError().refusal
-    language: Lang = "vi" if lang == "vi" else "en"
-    click.echo(f"{bug.code}: {bug.text(language)} → {bug.hint(language)}", err=True)
+    click.echo(f"{bug.code}: {bug.text(lang)} → {bug.hint(lang)}", err=True)
     return EXIT_BY_FAULT[FaultCategory.AXIS]
 
 

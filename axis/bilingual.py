@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Self
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, Self, TypeVar, get_args
 
 import msgspec
 
 from axis.errors import Lang
 from axis.translations import find_translation
+
+_T = TypeVar("_T")
 
 
 class BilingualText(msgspec.Struct, frozen=True, kw_only=True, array_like=True):
@@ -88,6 +91,36 @@ def translated(describe: Callable[[Lang], str]) -> BilingualText:
 def untranslated(text: str) -> BilingualText:
     """Return a text that is the same in both languages, such as a code."""
     return BilingualText(en=text, vi=text)
+
+
+def parse_language(text: str | None) -> Lang:
+    """Return English if the text asks for it, and otherwise Vietnamese."""
+    return "en" if text == "en" else "vi"
+
+
+def keep_former_fields(**prefixes: str) -> Callable[[type[_T]], type[_T]]:
+    """Keep a dataclass usable by programs that know its texts as pairs of fields.
+
+    With ``why="why_"``, the field ``why`` can also be given and read as ``why_en`` and ``why_vi``.
+    """
+
+    def decorate(cls: Any) -> Any:
+        initialize = cls.__init__
+
+        def accept_pairs(self: object, **values: Any) -> None:
+            for field, prefix in prefixes.items():
+                if f"{prefix}en" in values:
+                    pair = {lang: values.pop(prefix + lang) for lang in get_args(Lang)}
+                    values[field] = BilingualText(**pair)
+            initialize(self, **values)
+
+        cls.__init__ = accept_pairs
+        for field, prefix in prefixes.items():
+            for lang in get_args(Lang):
+                setattr(cls, prefix + lang, property(attrgetter(f"{field}.{lang}")))
+        return cls
+
+    return decorate
 
 
 def _select_text(text: BilingualText | tuple[str, str], lang: Lang) -> str:

@@ -21,10 +21,13 @@ from adapters.console.naming import (
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
 from axis.errors import Lang
-from axis.services.accounts.action_texts import OFFICE_ARGUMENTS, list_shown_arguments
-from axis.services.accounts.argument_labels import ARGUMENT_LABELS
+from axis.services.accounts.action_texts import (
+    OFFICE_ARGUMENTS,
+    get_action_title,
+    list_shown_arguments,
+)
+from axis.services.accounts.argument_labels import find_argument_label
 from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch, find_deliveries
-from axis.trust.actions import get_action
 from axis.trust.certificates import get_common_name
 
 
@@ -39,7 +42,7 @@ def get_command_title(command: str, lang: Lang, names: Collection[str] = ()) -> 
     form = find_form(command, names)
     if form and names and form.accepts(names):
         return form.title.in_language(lang)
-    return getattr(get_action(command).title, lang, command)
+    return get_action_title(command).in_language(lang)
 
 
 def describe_arguments(
@@ -47,11 +50,7 @@ def describe_arguments(
 ) -> list[tuple[str, str]]:
     """Return the label and text of each argument. ``labels`` has the command line's help."""
     form = find_form(command, arguments)
-    known = {
-        name: pair[request.lang == "en"]
-        for key, pair in ARGUMENT_LABELS.items()
-        for name in key.split()
-    }
+    known = {name: request.say(text) for name in arguments if (text := find_argument_label(name))}
     known |= {field.name: request.say(field.label) for field in (form.fields if form else ())}
     if command.startswith(("cert", "system certificate")):
         known["digest"] = request.say("Chứng thư số", "Certificate")

@@ -191,7 +191,7 @@ def _build_recipient_fields(request: VxpRequest, recipient: RecipientState) -> d
     if recipient.reason == "unconfirmed":
         text = UNCONFIRMED_EXPIRY_TEXT
     if outcome := OUTCOME_CAUSES.get(recipient.reason or ""):
-        text = outcome.vi[0].upper() + outcome.vi[1:]
+        text = outcome.text.vi[0].upper() + outcome.text.vi[1:]
         word = "initial" if recipient.reason in _NOT_HANDED_OVER_CAUSES else word
     if recipient.why:
         text += f": {recipient.why}"

@@ -29,7 +29,6 @@ from axis.delivery.transport.causes import (
 )
 
 if TYPE_CHECKING:
-    from axis.errors import Lang
     from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch
 
 _SELECTED_KEY = "axis.deliveries"
@@ -174,7 +173,7 @@ def _run_operator_action(
 def _print_action_preview(
     session: CommandSession, matches: list[DeliveryMatch], act: str, *, as_json: bool
 ) -> None:
-    lang: Lang = "vi" if session.lang == "vi" else "en"
+    lang = session.lang
     print_rows(
         [
             {

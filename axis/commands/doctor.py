@@ -50,9 +50,9 @@ def doctor(
     from axis.operations.doctor.values import CheckStatus
 
     session: CommandSession = context.obj
-    lang: Lang = "vi" if session.lang == "vi" else "en"
+    lang = session.lang
     if shows:
-        rows = [(check.name, check.vi if lang == "vi" else check.en) for check in ALL_CHECKS]
+        rows = [(check.name, check.description.in_language(lang)) for check in ALL_CHECKS]
         print_table(("check", "check description"), rows)
         return
     results = run_checks(session.settings, only)
@@ -75,12 +75,11 @@ def doctor(
 def _serialize_check_result(result: CheckOutcome, lang: Lang) -> Mapping[str, object]:
     from axis.operations.doctor.values import get_problem_status, get_problem_subject
 
-    vi = lang == "vi"
     return {
         "check": result.check.name,
         "verdict": result.verdict.value,
-        "looks_at": result.check.vi if vi else result.check.en,
-        "why": result.check.why_vi if vi else result.check.why_en,
+        "looks_at": result.check.description.in_language(lang),
+        "why": result.check.why.in_language(lang),
         "facts": dict(result.facts),
         "took_ms": round(result.took_s * 1000),
         "found": [
@@ -139,7 +138,7 @@ def _iter_advice_lines(results: list[CheckOutcome], lang: Lang) -> Iterator[str]
         for problem in result.troubles:
             yield f"  {problem.code}: {problem.refusal.text(lang)}"
             yield f"    {why[1]}{problem.refusal.hint(lang)}"
-        yield f"    {why[0]}{result.check.why_vi if lang == 'vi' else result.check.why_en}"
+        yield f"    {why[0]}{result.check.why.in_language(lang)}"
     for needs in sorted({str(result.troubles[0].facts["needs"]) for result in skipped}):
         names = [
             result.check.name for result in skipped if result.troubles[0].facts["needs"] == needs

@@ -16,7 +16,7 @@ from axis.commands.support.processes import is_unit_process, prevent_restart, ru
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
-    from axis.errors import AxisError
+    from axis.errors import AxisError, Lang
     from axis.settings import Settings
     from axis.workers.serve.processes import AdapterProcesses
 
@@ -148,7 +148,7 @@ def _choose_addresses(session: CommandSession, private_broker: bool) -> Settings
     return _assign_free_ports(settings, session.lang)
 
 
-def _print_outage(error: AxisError, lang: str) -> None:
+def _print_outage(error: AxisError, lang: Lang) -> None:
     print_refusal(error.refusal, lang)
     print_message("the axis is waiting, and will start as soon as it can connect")
 
@@ -208,7 +208,7 @@ def _avoid_default_port_conflict(settings: Settings, adapters: AdapterProcesses)
     return settings
 
 
-def _assign_free_ports(settings: Settings, lang: str) -> Settings:
+def _assign_free_ports(settings: Settings, lang: Lang) -> Settings:
     """Return settings in which a gateway port of 0 is replaced by a free port.
 
     The metrics server also gets a free port if its port is in use, because a port conflict must not

@@ -218,12 +218,11 @@ def _print_totals(
     )
     if totals.all.deliveries <= more_than:
         return False
-    vi = session.lang == "vi"
     rows: list[dict[str, object]] = []
     for group in iter_limited(totals.groups, limit):
         cause, name = group.cause, group.name
         if cause is not None and (by == DeliveryGrouping.CAUSE or group.code is None):
-            name = cause.vi if vi else cause.en
+            name = cause.get_text(session.lang)
         elif group.code is None:
             name = translate("central offices")
         rows.append(
@@ -240,7 +239,7 @@ def _print_totals(
                 "who_acts": RESPONSIBLE_PARTY_NAMES[cause.owner].in_language(session.lang)
                 if cause
                 else None,
-                "next": (cause.next_vi if vi else cause.next_en) if cause else None,
+                "next": cause.get_next_step(session.lang) if cause else None,
                 "phone": group.contact.phone if group.contact else None,
                 "email": group.contact.email if group.contact else None,
                 "contact_of": group.contact_of or None,

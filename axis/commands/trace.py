@@ -96,7 +96,7 @@ def trace(
     )
     states = history.derive_states()
     timelines = build_timelines(history, lang=session.lang, name_of=names, states=states)
-    lang: Lang = "vi" if session.lang == "vi" else "en"
+    lang = session.lang
     why = _explain_unconfirmed(engine, history.deliveries, lang=lang)
     if as_json:
         by_first_package = {state.packages[0].id: state for state in states}

@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from typing import Final
 from uuid import UUID
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.model.document import Document
 from axis.delivery.model.document_set import DocumentSet
@@ -35,17 +35,17 @@ _ANSWER_OUTCOMES: Final = {"15": ChangeOutcome.AGREED, "16": ChangeOutcome.REFUS
 
 
 INVARIANT_LABELS: Final[Mapping[DeliveryInvariant, BilingualText]] = {
-    DeliveryInvariant.ARRIVAL: BilingualText(en="arrival", vi="nhận đủ văn bản"),
-    DeliveryInvariant.RIGHT_OFFICE: BilingualText(en="right office", vi="đúng nơi nhận"),
-    DeliveryInvariant.ONCE: BilingualText(en="once", vi="không nhận trùng"),
-    DeliveryInvariant.ORDER: BilingualText(en="order", vi="đúng thứ tự"),
-    DeliveryInvariant.RECALL_STOPS: BilingualText(en="recall stops", vi="dừng chuyển khi thu hồi"),
-    DeliveryInvariant.RECALL_REACHES: BilingualText(en="recall reaches", vi="báo tin thu hồi"),
-    DeliveryInvariant.ABLE_TO_ACT: BilingualText(en="able to act", vi="có thể phản hồi"),
-    DeliveryInvariant.TRUE_RECEPTION: BilingualText(en="true reception", vi="đúng tình trạng nhận"),
-    DeliveryInvariant.TRUE_ANSWERS: BilingualText(en="true answers", vi="ghi đúng phản hồi"),
-    DeliveryInvariant.TRUE_INTENT: BilingualText(en="true intent", vi="đúng ý nơi gửi"),
-    DeliveryInvariant.REST: BilingualText(en="rest", vi="chuyển phát có kết thúc"),
+    DeliveryInvariant.ARRIVAL: localize("arrival"),
+    DeliveryInvariant.RIGHT_OFFICE: localize("right office"),
+    DeliveryInvariant.ONCE: localize("once"),
+    DeliveryInvariant.ORDER: localize("order"),
+    DeliveryInvariant.RECALL_STOPS: localize("recall stops"),
+    DeliveryInvariant.RECALL_REACHES: localize("recall reaches"),
+    DeliveryInvariant.ABLE_TO_ACT: localize("able to act"),
+    DeliveryInvariant.TRUE_RECEPTION: localize("true reception"),
+    DeliveryInvariant.TRUE_ANSWERS: localize("true answers"),
+    DeliveryInvariant.TRUE_INTENT: localize("true intent"),
+    DeliveryInvariant.REST: localize("rest"),
 }
 
 

@@ -9,6 +9,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 from uuid import UUID
 
+from axis.bilingual import localize
 from axis.delivery.transport.deadlines import LateThresholds
 from axis.delivery.transport.states import DeliveryState
 from axis.directory.selection import OfficeSet
@@ -34,24 +35,26 @@ class SelectedState(StrEnum):
     FETCHED = "fetched"
 
 
-#: The states in Vietnamese. Their English names are their values.
-STATE_NAMES_VI: Final[Mapping[SelectedState, str]] = {
-    SelectedState.PENDING: "còn nơi chưa nhận",
-    SelectedState.UNDER_WAY: "đang chuyển",
-    SelectedState.OVERDUE: "quá hạn",
-    SelectedState.STUCK: "tạm giữ hoặc tạm dừng",
-    SelectedState.FAILED: "không chuyển phát được",
-    SelectedState.REFUSED: "bị từ chối hoặc trả lại",
-    SelectedState.RETURNED: "bị trả lại",
-    SelectedState.UNREGISTERED: "đã nhận, chưa vào sổ",
-    SelectedState.RECALLED: "bị thu hồi",
-    SelectedState.DELIVERED: "đã chuyển phát",
-    SelectedState.HELD: "tạm giữ",
-    SelectedState.PARKED: "tạm dừng",
-    SelectedState.ROUTED: "đã định tuyến",
-    SelectedState.OFFERED: "đã thông báo",
-    SelectedState.FETCHED: "đã tải về",
+#: The names of the states. The English ones are their values.
+STATE_NAMES: Final = {
+    SelectedState.PENDING: localize("pending", context="selected state"),
+    SelectedState.UNDER_WAY: localize("under-way", context="selected state"),
+    SelectedState.OVERDUE: localize("overdue", context="selected state"),
+    SelectedState.STUCK: localize("stuck", context="selected state"),
+    SelectedState.FAILED: localize("failed", context="selected state"),
+    SelectedState.REFUSED: localize("refused", context="selected state"),
+    SelectedState.RETURNED: localize("returned", context="selected state"),
+    SelectedState.UNREGISTERED: localize("unregistered", context="selected state"),
+    SelectedState.RECALLED: localize("recalled", context="selected state"),
+    SelectedState.DELIVERED: localize("delivered", context="selected state"),
+    SelectedState.HELD: localize("held", context="selected state"),
+    SelectedState.PARKED: localize("parked", context="selected state"),
+    SelectedState.ROUTED: localize("routed", context="selected state"),
+    SelectedState.OFFERED: localize("offered", context="selected state"),
+    SelectedState.FETCHED: localize("fetched", context="selected state"),
 }
+#: Kept for programs written against 1.2.0.
+STATE_NAMES_VI: Final = {state: name.vi for state, name in STATE_NAMES.items()}
 #: Other words for the states, which output and other commands use.
 STATE_ALIASES: Final[Mapping[str, SelectedState]] = {
     "confirmed": SelectedState.DELIVERED,

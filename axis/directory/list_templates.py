@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from axis.bilingual import BilingualText, localize
 from axis.errors import Lang
 from axis.formats.writing import BYTE_ORDER_MARK, create_workbook, write_csv, write_sheet
 
@@ -18,8 +19,7 @@ class ListTemplate:
     """The texts of a blank table."""
 
     columns: Mapping[str, str]  #: column → its Vietnamese heading
-    notes_vi: Sequence[str]  #: the title and the instructions above the table of a workbook
-    notes_en: Sequence[str]
+    notes: Sequence[BilingualText]  #: the title and the instructions above the table of a workbook
 
 
 LIST_TEMPLATES: Final = {
@@ -35,15 +35,15 @@ LIST_TEMPLATES: Final = {
             "phone": "Điện thoại",
             "address": "Địa chỉ",
         },
-        notes_vi=(
-            "Danh sách cơ quan",
-            "Ba cột đầu là bắt buộc. Ví dụ: H49.12 | UBND xã Ba Chẽ | xã | H49",
-            "Cấp: trung ương, tỉnh hoặc xã. Loại: UBND, HĐND, bộ, sở, phòng, Đảng hoặc khác.",
-        ),
-        notes_en=(
-            "List of offices",
-            "Columns A to C are required. Example: H49.12 | UBND xã Ba Chẽ | commune | H49",
-            "Levels: central, provincial, commune. Kinds: committee, council, department, other.",
+        notes=(
+            localize("List of offices"),
+            localize(
+                "Columns A to C are required. Example: H49.12 | UBND xã Ba Chẽ | commune | H49"
+            ),
+            localize(
+                "Levels: central, provincial, commune. Kinds: committee, council, department, "
+                "other."
+            ),
         ),
     ),
     "plan": ListTemplate(
@@ -58,17 +58,17 @@ LIST_TEMPLATES: Final = {
             "default": "Mặc định",
             "system": "Hệ thống",
         },
-        notes_vi=(
-            "Phương án sắp xếp tổ chức",
-            "Ví dụ: sáp nhập | H49.1, H49.2 | H49.9=UBND xã Mới | 01/07/2025 | NQ 1679/NQ-UBTVQH15",
-            "Hình thức: sáp nhập, chia tách, đổi tên, đổi mã, chuyển cấp trên hoặc giải thể.",
-            "Khi chia tách, ghi các mã mới cách nhau bằng dấu chấm phẩy và ghi nơi nhận mặc định.",
-        ),
-        notes_en=(
-            "Reorganisation plan",
-            "Example: merge | H49.1, H49.2 | H49.9=UBND xã Mới | 2025-07-01 | NQ 1679/NQ-UBTVQH15",
-            "Kinds: merge, split, rename, recode, move, close.",
-            "For a split, separate the successors with semicolons and name the default successor.",
+        notes=(
+            localize("Reorganisation plan", context="list template"),
+            localize(
+                "Example: merge | H49.1, H49.2 | H49.9=UBND xã Mới | 2025-07-01 | NQ "
+                "1679/NQ-UBTVQH15"
+            ),
+            localize("Kinds: merge, split, rename, recode, move, close."),
+            localize(
+                "For a split, separate the successors with semicolons and name the default "
+                "successor."
+            ),
         ),
     ),
 }
@@ -84,7 +84,7 @@ def build_list_template(kind: str, lang: Lang, *, as_workbook: bool) -> bytes:
         return (BYTE_ORDER_MARK + text.getvalue()).encode()
     file = io.BytesIO()
     with create_workbook(file) as book:
-        notes = template.notes_vi if lang == "vi" else template.notes_en
+        notes = [note.in_language(lang) for note in template.notes]
         sheet = write_sheet(book, notes[0], headings, (), above=notes)
         # Text cells keep the leading zeros of codes and telephone numbers.
         sheet.set_column(0, len(headings) - 1, _COLUMN_WIDTH, book.add_format({"num_format": "@"}))

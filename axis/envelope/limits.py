@@ -8,9 +8,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
+from axis.bilingual import BilingualText, localize
 
-def _define_limit(number: int, *, en: str, vi: str, code: str) -> int:
-    value: int = field(default=number, metadata={"en": en, "vi": vi, "code": code})
+
+def _define_limit(number: int, *, text: BilingualText, code: str) -> int:
+    value: int = field(default=number, metadata={"en": text.en, "vi": text.vi, "code": code})
     return value
 
 
@@ -23,80 +25,69 @@ class PackageLimits:
 
     package_bytes: int = _define_limit(
         64 * 1024 * 1024,
-        en="package size in bytes, including inline attachments",
-        vi="dung lượng gói tin (byte), gồm cả tệp đính kèm trong gói",
+        text=localize("package size in bytes, including inline attachments"),
         code="envelope.too-large",
     )
     envelope_bytes: int = _define_limit(
         1024 * 1024,
-        en="package size in bytes, excluding attachment content",
-        vi="dung lượng gói tin (byte), không tính nội dung tệp đính kèm",
+        text=localize("package size in bytes, excluding attachment content"),
         code="envelope.part-too-large",
     )
     elements: int = _define_limit(
         20_000,
-        en="number of XML elements per package",
-        vi="số phần tử XML trong một gói tin",
+        text=localize("number of XML elements per package"),
         code="envelope.too-many-elements",
     )
     children: int = _define_limit(
         6_000,
-        en="number of child elements per element",
-        vi="số phần tử con của một phần tử",
+        text=localize("number of child elements per element"),
         code="envelope.too-many-elements",
     )
     attributes: int = _define_limit(
         4_000,
-        en="number of attributes per package, excluding namespace declarations",
-        vi="số thuộc tính trong một gói tin, không tính khai báo không gian tên",
+        text=localize("number of attributes per package, excluding namespace declarations"),
         code="envelope.too-many-attributes",
     )
     namespace_declarations: int = _define_limit(
         64,
-        en="number of namespace declarations per package, excluding repetitions for edXML",
-        vi="số khai báo không gian tên trong gói tin, không tính khai báo lặp lại của edXML",
+        text=localize(
+            "number of namespace declarations per package, excluding repetitions for edXML"
+        ),
         code="envelope.namespace-declarations",
     )
     depth: int = _define_limit(
         32,
-        en="nesting depth of XML elements",
-        vi="số cấp lồng nhau của các phần tử XML",
+        text=localize("nesting depth of XML elements"),
         code="envelope.too-deep",
     )
     recipients: int = _define_limit(
         5_000,
-        en="number of recipients (To) per package",
-        vi="số nơi nhận (To) của một gói tin",
+        text=localize("number of recipients (To) per package"),
         code="envelope.too-many-recipients",
     )
     attachments: int = _define_limit(
         500,
-        en="number of attachments per package",
-        vi="số tệp đính kèm của gói tin",
+        text=localize("number of attachments per package"),
         code="attachment.too-many",
     )
     attachment_name_bytes: int = _define_limit(
         200,
-        en="length of an attachment name in bytes (NFC, UTF-8)",
-        vi="độ dài tên tệp đính kèm, tính bằng byte (NFC, UTF-8)",
+        text=localize("length of an attachment name in bytes (NFC, UTF-8)"),
         code="attachment.name-too-long",
     )
     key_characters: int = _define_limit(
         255,
-        en="length of a code, identifier, number or telephone number, in characters",
-        vi="số ký tự của mã, mã định danh, số, ký hiệu hoặc số điện thoại",
+        text=localize("length of a code, identifier, number or telephone number, in characters"),
         code="schema.too-long",
     )
     line_characters: int = _define_limit(
         2_000,
-        en="length of a name, address or place name, in characters",
-        vi="số ký tự của tên, địa chỉ hoặc địa danh",
+        text=localize("length of a name, address or place name, in characters"),
         code="schema.too-long",
     )
     prose_characters: int = _define_limit(
         10_000,
-        en="length of a subject, summary, reason or description, in characters",
-        vi="số ký tự của trích yếu, nội dung, lý do hoặc mô tả",
+        text=localize("length of a subject, summary, reason or description, in characters"),
         code="schema.too-long",
     )
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from lxml import etree
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.envelope.quoting import quote_untrusted
 from axis.envelope.tree import get_element_position
 from axis.errors import ErrorLocation, Fact, Lang
@@ -46,181 +46,116 @@ def build_lint_warning(code: str, at: etree._Element | None, **facts: Fact) -> L
 
 #: Every warning in English and Vietnamese; ``{got}`` is the value in the package.
 LINT_MESSAGES: Final[Mapping[str, BilingualText]] = {
-    "lint.attachment-apart": BilingualText(
-        en="attachment {got} is listed in the manifest but is not in the package; it must be "
-        "uploaded separately",
-        vi="tệp đính kèm {got} được khai báo trong manifest nhưng không có trong gói tin; cần "
-        "tải lên riêng tệp này",
+    "lint.attachment-apart": localize(
+        "attachment {got} is listed in the manifest but is not in the package; it must be uploaded "
+        "separately"
     ),
-    "lint.attachment-at-risk": BilingualText(
-        en="the national axis and the Java SDK damage or cannot read {got}; write its name, "
-        "content and own ContentType in Attachment, and end an archive's name with .zip",
-        vi="Trục quốc gia và Java SDK làm hỏng hoặc không đọc được tệp {got}; hãy ghi đủ tên, nội "
-        "dung và ContentType đúng loại tệp trong Attachment, và đặt đuôi .zip cho tệp nén",
+    "lint.attachment-at-risk": localize(
+        "the national axis and the Java SDK damage or cannot read {got}; write its name, content "
+        "and own ContentType in Attachment, and end an archive's name with .zip"
     ),
-    "lint.attachment-empty": BilingualText(
-        en="attachment {got} is empty", vi="tệp đính kèm {got} không có nội dung"
+    "lint.attachment-empty": localize("attachment {got} is empty"),
+    "lint.attachment-executable": localize(
+        "attachment {got} is or contains an executable file; the axis may quarantine the package"
     ),
-    "lint.attachment-executable": BilingualText(
-        en="attachment {got} is or contains an executable file; the axis may quarantine the "
-        "package",
-        vi="tệp đính kèm {got} là tệp thực thi hoặc có chứa tệp thực thi; Trục có thể cách ly "
-        "gói tin",
+    "lint.attachment-zipped": localize(
+        "attachment {got} is ZIP-compressed, but its name indicates another file type; recipients "
+        "may save an unreadable file"
     ),
-    "lint.attachment-zipped": BilingualText(
-        en="attachment {got} is ZIP-compressed, but its name indicates another file type; "
-        "recipients may save an unreadable file",
-        vi="tệp đính kèm {got} được nén ZIP nhưng tên tệp lại thuộc định dạng khác; nơi nhận "
-        "có thể không mở được tệp",
+    "lint.base64-line-breaks": localize(
+        "the Base64 text contains line breaks or spaces, which some decoders reject"
     ),
-    "lint.base64-line-breaks": BilingualText(
-        en="the Base64 text contains line breaks or spaces, which some decoders reject",
-        vi="chuỗi Base64 chứa ký tự xuống dòng hoặc khoảng trắng; một số bộ giải mã không "
-        "chấp nhận các ký tự này",
+    "lint.business-missing": localize(
+        "the Bussiness element is missing, so the package is treated as a new document"
     ),
-    "lint.business-missing": BilingualText(
-        en="the Bussiness element is missing, so the package is treated as a new document",
-        vi="thiếu phần tử Bussiness nên gói tin được coi là văn bản mới",
+    "lint.business-extra": localize(
+        "{got} is ignored because it does not apply to the package's BussinessDocType"
     ),
-    "lint.business-extra": BilingualText(
-        en="{got} is ignored because it does not apply to the package's BussinessDocType",
-        vi="{got} bị bỏ qua vì không áp dụng cho loại nghiệp vụ (BussinessDocType) của gói tin",
+    "lint.byte-order-mark": localize(
+        "the package begins with a byte order mark, which some parsers cannot handle"
     ),
-    "lint.byte-order-mark": BilingualText(
-        en="the package begins with a byte order mark, which some parsers cannot handle",
-        vi="gói tin bắt đầu bằng ký tự BOM; một số bộ phân tích XML có thể báo lỗi",
+    "lint.cdata": localize(
+        "the package contains CDATA sections, which canonicalisation converts to plain text"
     ),
-    "lint.cdata": BilingualText(
-        en="the package contains CDATA sections, which canonicalisation converts to plain text",
-        vi="gói tin có đoạn CDATA; khi chuẩn hóa XML, đoạn này sẽ được chuyển thành chuỗi ký "
-        "tự thông thường",
+    "lint.content-id-mixed": localize(
+        "ContentId {got} is written both with and without the cid: prefix"
     ),
-    "lint.content-id-mixed": BilingualText(
-        en="ContentId {got} is written both with and without the cid: prefix",
-        vi="ContentId {got} được ghi không thống nhất: chỗ có, chỗ không có tiền tố cid:",
+    "lint.content-type": localize(
+        "the declared content type {got} does not match the type detected in the attachment "
+        "({expected})"
     ),
-    "lint.content-type": BilingualText(
-        en="the declared content type {got} does not match the type detected in the "
-        "attachment ({expected})",
-        vi="định dạng khai báo {got} không khớp với định dạng thực tế của tệp đính kèm "
-        "({expected})",
+    "lint.date-form": localize("the date {got} is not in the format {expected}"),
+    "lint.date-impossible": localize(
+        "{got} is not a valid calendar date; the value is kept as written but is not used in "
+        "calculations"
     ),
-    "lint.date-form": BilingualText(
-        en="the date {got} is not in the format {expected}",
-        vi="ngày {got} không đúng định dạng {expected}",
+    "lint.document-id-differs": localize(
+        "the value {got} in DocumentId does not match the value {expected} in the header"
     ),
-    "lint.date-impossible": BilingualText(
-        en="{got} is not a valid calendar date; the value is kept as written but is not used "
-        "in calculations",
-        vi="ngày {got} không tồn tại; giá trị này được giữ nguyên nhưng không dùng để tính toán",
+    "lint.document-id-form": localize(
+        "DocumentId {got} is not in the format OrganId,yyyy/MM/dd,Number/Notation"
     ),
-    "lint.document-id-differs": BilingualText(
-        en="the value {got} in DocumentId does not match the value {expected} in the header",
-        vi="giá trị {got} trong DocumentId không khớp với giá trị {expected} trong phần thông "
-        "tin văn bản",
+    "lint.due-before-issue": localize(
+        "the due date ({got}) is earlier than the date of issue ({expected})"
     ),
-    "lint.document-id-form": BilingualText(
-        en="DocumentId {got} is not in the format OrganId,yyyy/MM/dd,Number/Notation",
-        vi="DocumentId {got} không đúng định dạng OrganId,yyyy/MM/dd,Số/Ký hiệu",
+    "lint.field-missing": localize("{got} is missing or empty, although the standard requires it"),
+    "lint.name-invisible": localize("the file name {got} contains invisible characters"),
+    "lint.name-not-nfc": localize(
+        "the file name {got} is not normalised to Unicode NFC, so other systems may fail to match "
+        "it"
     ),
-    "lint.due-before-issue": BilingualText(
-        en="the due date ({got}) is earlier than the date of issue ({expected})",
-        vi="hạn xử lý ({got}) sớm hơn ngày ban hành ({expected})",
+    "lint.name-slash": localize(
+        "the file name {got} contains a slash, which causes errors in systems that use the name as "
+        "a path"
     ),
-    "lint.field-missing": BilingualText(
-        en="{got} is missing or empty, although the standard requires it",
-        vi="phần tử {got} bị thiếu hoặc để trống, trong khi quy chuẩn yêu cầu phải có",
+    "lint.name-unlisted": localize(
+        "the manifest does not give the name of attachment {got}, so a manifest signature will not "
+        "cover the name"
     ),
-    "lint.name-invisible": BilingualText(
-        en="the file name {got} contains invisible characters", vi="tên tệp {got} chứa ký tự ẩn"
+    "lint.name-zip-case": localize(
+        "systems that use the Java SDK keep only the first file of the archive {got}; write the "
+        "extension as .zip"
     ),
-    "lint.name-not-nfc": BilingualText(
-        en="the file name {got} is not normalised to Unicode NFC, so other systems may fail "
-        "to match it",
-        vi="tên tệp {got} chưa được chuẩn hóa theo Unicode NFC nên hệ thống khác có thể so khớp "
-        "sai",
+    "lint.organ-id-form": localize(
+        "the office code {got} does not follow the format of QCVN 102:2016 or QĐ 20/2020"
     ),
-    "lint.name-slash": BilingualText(
-        en="the file name {got} contains a slash, which causes errors in systems that use the "
-        "name as a path",
-        vi="tên tệp {got} chứa dấu gạch chéo, sẽ gây lỗi ở những hệ thống dùng tên tệp làm đường "
-        "dẫn",
+    "lint.organ-id-null": localize(
+        "the office code {got} comes from an unset variable in the sending software and will not "
+        "be found in the directory"
     ),
-    "lint.name-unlisted": BilingualText(
-        en="the manifest does not give the name of attachment {got}, so a manifest signature "
-        "will not cover the name",
-        vi="manifest không ghi tên của tệp đính kèm {got} nên chữ ký số trên manifest sẽ "
-        "không bảo vệ tên tệp",
+    "lint.organ-name-missing": localize(
+        "the name of office {got} is missing, so clerks will see only the office code"
     ),
-    "lint.name-zip-case": BilingualText(
-        en="systems that use the Java SDK keep only the first file of the archive {got}; write "
-        "the extension as .zip",
-        vi="các hệ thống dùng Java SDK chỉ giữ lại tệp đầu tiên trong tệp nén {got}; hãy viết "
-        "phần mở rộng là .zip",
+    "lint.reason-missing": localize("{got} is missing or empty, so no reason is given"),
+    "lint.recipient-repeated": localize(
+        "recipient {got} is listed more than once but will receive the package only once"
     ),
-    "lint.organ-id-form": BilingualText(
-        en="the office code {got} does not follow the format of QCVN 102:2016 or QĐ 20/2020",
-        vi="mã định danh {got} không đúng cấu trúc theo QCVN 102:2016 hoặc QĐ 20/2020",
+    "lint.response-for-empty": localize(
+        "ResponseFor is empty; some systems expect it to refer to a document"
     ),
-    "lint.organ-id-null": BilingualText(
-        en="the office code {got} comes from an unset variable in the sending software and "
-        "will not be found in the directory",
-        vi="mã định danh {got} là giá trị rỗng do phần mềm gửi tạo ra nên không có trong danh "
-        "mục cơ quan",
+    "lint.signature-missing": localize(
+        "the package is not signed and will be refused under the strict signing policy"
     ),
-    "lint.organ-name-missing": BilingualText(
-        en="the name of office {got} is missing, so clerks will see only the office code",
-        vi="thiếu tên của cơ quan {got} nên văn thư chỉ thấy mã định danh",
+    "lint.signature-placeholder": localize(
+        "the Signature element is not in the XML-DSig namespace, so the package is treated as "
+        "unsigned"
     ),
-    "lint.reason-missing": BilingualText(
-        en="{got} is missing or empty, so no reason is given",
-        vi="chưa ghi lý do trong phần tử {got}",
+    "lint.signature-weak": localize(
+        "the signature uses {got}, which is accepted only under a time-limited legacy signing "
+        "policy"
     ),
-    "lint.recipient-repeated": BilingualText(
-        en="recipient {got} is listed more than once but will receive the package only once",
-        vi="nơi nhận {got} bị ghi trùng; cơ quan này chỉ nhận gói tin một lần",
+    "lint.size": localize(
+        "the package is {got} bytes long; several eOffice systems accept at most {expected}"
     ),
-    "lint.response-for-empty": BilingualText(
-        en="ResponseFor is empty; some systems expect it to refer to a document",
-        vi="phần tử ResponseFor để trống; một số hệ thống vẫn tìm văn bản được trả lời theo "
-        "phần tử này",
+    "lint.steering-type": localize("systems interpret SteeringType {got} in different ways"),
+    "lint.text-invisible": localize(
+        "the text contains invisible or bidirectional control characters: {got}"
     ),
-    "lint.signature-missing": BilingualText(
-        en="the package is not signed and will be refused under the strict signing policy",
-        vi="gói tin chưa được ký số nên sẽ bị từ chối nếu áp dụng chính sách ký số nghiêm ngặt",
+    "lint.text-not-nfc": localize(
+        "the text is not normalised to Unicode NFC, so searches may miss it"
     ),
-    "lint.signature-placeholder": BilingualText(
-        en="the Signature element is not in the XML-DSig namespace, so the package is treated "
-        "as unsigned",
-        vi="phần tử Signature không thuộc không gian tên XML-DSig nên gói tin được coi là chưa "
-        "ký số",
+    "lint.trace-missing": localize(
+        "TraceHeader is missing; some recipients read the sending time from this element"
     ),
-    "lint.signature-weak": BilingualText(
-        en="the signature uses {got}, which is accepted only under a time-limited legacy "
-        "signing policy",
-        vi="chữ ký số dùng {got} nên chỉ được chấp nhận theo chính sách chuyển tiếp có thời hạn",
-    ),
-    "lint.size": BilingualText(
-        en="the package is {got} bytes long; several eOffice systems accept at most {expected}",
-        vi="gói tin có dung lượng {got} byte; nhiều hệ thống eOffice chỉ nhận tối đa {expected}",
-    ),
-    "lint.steering-type": BilingualText(
-        en="systems interpret SteeringType {got} in different ways",
-        vi="giá trị SteeringType {got} không được hiểu thống nhất giữa các hệ thống",
-    ),
-    "lint.text-invisible": BilingualText(
-        en="the text contains invisible or bidirectional control characters: {got}",
-        vi="nội dung chứa ký tự ẩn hoặc ký tự điều khiển chiều viết: {got}",
-    ),
-    "lint.text-not-nfc": BilingualText(
-        en="the text is not normalised to Unicode NFC, so searches may miss it",
-        vi="nội dung chưa được chuẩn hóa theo Unicode NFC nên có thể bị bỏ sót khi tìm kiếm",
-    ),
-    "lint.trace-missing": BilingualText(
-        en="TraceHeader is missing; some recipients read the sending time from this element",
-        vi="thiếu phần tử TraceHeader; một số hệ thống lấy thời điểm gửi từ phần tử này",
-    ),
-    "lint.trace-organ-missing": BilingualText(
-        en="a TraceHeader element is missing its OrganId", vi="có phần tử TraceHeader thiếu OrganId"
-    ),
+    "lint.trace-organ-missing": localize("a TraceHeader element is missing its OrganId"),
 }

@@ -19,6 +19,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 from typing import IO, Final, NoReturn
 
+from axis.bilingual import BilingualText, localize
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.file_formats import ZIP_SIGNATURE
 from axis.envelope.filenames import make_safe_filename
@@ -53,8 +54,8 @@ _MAX_TOC_BYTES_PER_ENTRY: Final = 1024  #: maximum bytes per entry in the table 
 _RATIO_EXEMPT_BYTES: Final = 1024 * 1024
 
 
-def _define_limit(number: int, en: str, vi: str) -> int:
-    value: int = field(default=number, metadata={"en": en, "vi": vi})
+def _define_limit(number: int, text: BilingualText) -> int:
+    value: int = field(default=number, metadata={"en": text.en, "vi": text.vi})
     return value
 
 
@@ -62,30 +63,27 @@ def _define_limit(number: int, en: str, vi: str) -> int:
 class ZipLimits:
     """The maximum entry count, unpacked size and nesting depth of a ZIP archive."""
 
-    entries: int = _define_limit(200, "number of entries per archive", "số mục trong một tệp nén")
+    entries: int = _define_limit(200, localize("number of entries per archive"))
     entry_bytes: int = _define_limit(
         1024 * 1024 * 1024,
-        "uncompressed size of a single entry, in bytes",
-        "dung lượng của một mục sau khi giải nén (byte)",
+        localize("uncompressed size of a single entry, in bytes"),
     )
     total_bytes: int = _define_limit(
         2 * 1024 * 1024 * 1024,
-        "total uncompressed size of all entries, in bytes",
-        "tổng dung lượng sau khi giải nén (byte)",
+        localize("total uncompressed size of all entries, in bytes"),
     )
     ratio: int = _define_limit(
         100,
-        "compression ratio of an entry, not counting its first MiB",
-        "tỷ lệ nén của một mục, không tính 1 MiB đầu tiên",
+        localize("compression ratio of an entry, not counting its first MiB"),
     )
     compressible_bytes: int = _define_limit(
         64 * 1024 * 1024,
-        "total size of a package's wrapped files that are unwrapped despite their ratio, in bytes",
-        "tổng dung lượng các tệp trong một gói tin vẫn được giải nén dù vượt tỷ lệ nén (byte)",
+        localize(
+            "total size of a package's wrapped files that are unwrapped despite their ratio, in "
+            "bytes"
+        ),
     )
-    depth: int = _define_limit(
-        1, "nesting depth to which archives are opened", "số cấp tệp nén lồng nhau được giải nén"
-    )
+    depth: int = _define_limit(1, localize("nesting depth to which archives are opened"))
 
 
 DEFAULT_ZIP_LIMITS: Final = ZipLimits()

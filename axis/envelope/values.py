@@ -14,7 +14,7 @@ from typing import ClassVar, Final
 
 import msgspec
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.envelope.basics import (
     DOCUMENT_MESSAGE_TYPE,
     EDXML_VERSION,
@@ -409,11 +409,11 @@ def compose_document_id(organ_id: str, day: date, code: DocumentNumber) -> Docum
 
 #: The name of each Priority (0…4), in English and as printed on Vietnamese documents.
 PRIORITY_LABELS: Final = (
-    BilingualText(en="normal", vi="thường"),
-    BilingualText(en="urgent", vi="khẩn"),
-    BilingualText(en="very urgent", vi="thượng khẩn"),
-    BilingualText(en="express", vi="hỏa tốc"),
-    BilingualText(en="express with a deadline", vi="hỏa tốc hẹn giờ"),
+    localize("normal", context="urgency"),
+    localize("urgent", context="urgency"),
+    localize("very urgent", context="urgency"),
+    localize("express", context="urgency"),
+    localize("express with a deadline", context="urgency"),
 )
 #: The same names as pairs of English and Vietnamese.
 PRIORITY_NAMES: Final = tuple((label.en, label.vi) for label in PRIORITY_LABELS)

@@ -8,6 +8,7 @@ from datetime import date, datetime, time, timedelta
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import localize
 from axis.errors import AxisError, Lang
 from axis.formats.days import (
     add_duration_clamped,
@@ -304,6 +305,5 @@ def describe_time(at: datetime, now: datetime, lang: Lang) -> str:
     back = (now.astimezone(VIETNAM_TIMEZONE).date() - local.date()).days
     if not -1 <= back <= 1:
         return format_minute(at, lang)
-    if lang == "vi":
-        return f"{local:%H:%M} {('hôm nay', 'hôm qua', 'ngày mai')[back]}"
-    return f"{('today', 'yesterday', 'tomorrow')[back]} {local:%H:%M}"
+    texts = (localize("today {clock}"), localize("yesterday {clock}"), localize("tomorrow {clock}"))
+    return texts[back].in_language(lang).format(clock=f"{local:%H:%M}")

@@ -9,7 +9,7 @@ from datetime import datetime
 import msgspec
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.errors import AxisError
 from axis.ledger.continuation import seal_first_entry
 from axis.ledger.entry import LedgerLeaf, SealedLedgerEntry
@@ -46,21 +46,23 @@ class GapStatement:
         )
         if self.is_dismissal:
             known = ", ".join(self.known)
-            return BilingualText(
-                en=f"On {until} (Vietnam time), two administrators dismissed a stop. They state "
-                f"that no entry is lost, and that a copy of the axis signed these checkpoints: "
-                f"{known}. The ledger continues in log {self.log}.",
-                vi=f"Lúc {until}, hai quản trị viên đã gỡ bỏ việc tạm dừng, xác nhận sổ cái không "
-                f"mất bản ghi và các điểm kiểm tra sau do một bản sao của Trục ký: {known}. Sổ cái "
-                f"được nối tiếp bằng sổ {self.log}.",
+            return localize(
+                "On {until} (Vietnam time), two administrators dismissed a stop. They state that "
+                "no entry is lost, and that a copy of the axis signed these checkpoints: {known}. "
+                "The ledger continues in log {log}.",
+                until=until,
+                known=known,
+                log=self.log,
             )
-        return BilingualText(
-            en=f"The axis was restored from a backup. Ledger entries from {since} to {until} "
-            f"(Vietnam time) may be missing. Log {self.common_log} is complete up to "
-            f"{self.common_size} entries, and the ledger continues in log {self.log}.",
-            vi=f"Trục đã được khôi phục từ bản sao lưu. Sổ cái có thể thiếu các bản ghi từ {since} "
-            f"đến {until}. Sổ {self.common_log} đầy đủ đến bản ghi thứ {self.common_size} và được "
-            f"nối tiếp bằng sổ {self.log}.",
+        return localize(
+            "The axis was restored from a backup. Ledger entries from {since} to {until} (Vietnam "
+            "time) may be missing. Log {common_log} is complete up to {common_size} entries, and "
+            "the ledger continues in log {log}.",
+            since=since,
+            until=until,
+            common_log=self.common_log,
+            common_size=self.common_size,
+            log=self.log,
         )
 
 

@@ -12,7 +12,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.directory.scope import ProvinceScope
 from axis.formats.spelling import fold_diacritics
 from axis.operations.alerts.recipients import load_mail_settings
@@ -32,49 +32,24 @@ from axis.trust.actions import list_actions
 from axis.trust.roles import CONSOLE_PREFIX
 
 _TEXTS: Final = {
-    "group": BilingualText(
-        en="As root, remove the account from the group {}.",
-        vi="Dùng quyền root để đưa tài khoản ra khỏi nhóm {}.",
+    "group": localize("As root, remove the account from the group {}."),
+    "os-account": localize("As root, disable the operating system account {}, also for SSH keys."),
+    "processes": localize("As root, end any sessions and processes of {}."),
+    "auditor": localize("As root, remove {} from [audit] people in the settings file."),
+    "recipients": localize("Remove the person's address if it is among the recipients in {}."),
+    "credential": localize(
+        "The person issued a credential of the system {} and may know it. Replace it."
     ),
-    "os-account": BilingualText(
-        en="As root, disable the operating system account {}, also for SSH keys.",
-        vi="Dùng quyền root để khóa tài khoản hệ điều hành {}, kể cả đăng nhập bằng khóa SSH.",
+    "console-account": localize(
+        "The person saw the initial password and authenticator key of {}. Reset the account."
     ),
-    "processes": BilingualText(
-        en="As root, end any sessions and processes of {}.",
-        vi="Dùng quyền root để kết thúc mọi phiên và tiến trình của {}.",
+    "entered-secret": localize("The person entered the secret for {}. Have its issuer replace it."),
+    "webhook": localize("The person chose the webhook address of the system {}. Check it."),
+    "grantees": localize(
+        "The person gave access to these accounts: {}. Check that they belong to other people."
     ),
-    "auditor": BilingualText(
-        en="As root, remove {} from [audit] people in the settings file.",
-        vi="Dùng quyền root để xóa {} khỏi [audit] people trong tệp cấu hình.",
-    ),
-    "recipients": BilingualText(
-        en="Remove the person's address if it is among the recipients in {}.",
-        vi="Xóa địa chỉ thư của người này nếu có trong danh sách nhận tại {}.",
-    ),
-    "credential": BilingualText(
-        en="The person issued a credential of the system {} and may know it. Replace it.",
-        vi="Người này đã cấp và có thể biết thông tin xác thực của hệ thống {}. Hãy thay mới.",
-    ),
-    "console-account": BilingualText(
-        en="The person saw the initial password and authenticator key of {}. Reset the account.",
-        vi="Người này đã thấy mật khẩu ban đầu và khóa xác thực của {}. Hãy cấp lại.",
-    ),
-    "entered-secret": BilingualText(
-        en="The person entered the secret for {}. Have its issuer replace it.",
-        vi="Người này đã nhập thông tin xác thực của {}. Hãy đề nghị bên cấp thay mới.",
-    ),
-    "webhook": BilingualText(
-        en="The person chose the webhook address of the system {}. Check it.",
-        vi="Người này đã đặt địa chỉ webhook của hệ thống {}. Hãy kiểm tra lại.",
-    ),
-    "grantees": BilingualText(
-        en="The person gave access to these accounts: {}. Check that they belong to other people.",
-        vi="Người này đã cấp quyền cho các tài khoản: {}. Hãy kiểm tra ai đang sử dụng chúng.",
-    ),
-    "namesake": BilingualText(
-        en="The account {} is a separate one. Remove it too if it belongs to the same person.",
-        vi="{} là một tài khoản riêng. Hãy xóa cả tài khoản này nếu của cùng một người.",
+    "namesake": localize(
+        "The account {} is a separate one. Remove it too if it belongs to the same person."
     ),
 }
 

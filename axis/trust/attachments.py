@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from axis.bilingual import BilingualText, untranslated
+from axis.bilingual import BilingualText, localize, untranslated
 from axis.envelope.findings import AttachmentFinding
 from axis.errors import FaultCategory, Lang, Refusal, format_vietnam_time
 from axis.trust.pdf.values import PdfSignature, SignatureReason, SignatureReport
@@ -17,27 +17,19 @@ from axis.trust.pdf.values import PdfSignature, SignatureReason, SignatureReport
 PENDING_STATUS: Final = "pending"  #: the status of a PDF file that has not been checked yet
 
 _TRANSLATIONS: Final[Mapping[str, BilingualText]] = {
-    PENDING_STATUS: BilingualText(
-        en="signature verification is in progress", vi="đang kiểm tra chữ ký số"
-    ),
-    "valid": BilingualText(en="valid", vi="hợp lệ"),
-    "invalid": BilingualText(en="invalid", vi="không hợp lệ"),
-    "unsigned": BilingualText(en="unsigned", vi="chưa ký số"),
-    "indeterminate": BilingualText(en="indeterminate", vi="chưa xác định được"),
-    "intact": BilingualText(
-        en="{intact} of {count} signatures intact", vi="{intact}/{count} chữ ký nguyên vẹn"
-    ),
-    "unchecked": BilingualText(
-        en="revocation status was not checked", vi="chưa kiểm tra trạng thái thu hồi"
-    ),
-    "skipped": BilingualText(en="not checked", vi="không được kiểm tra"),
-    "seal": BilingualText(en="office seal", vi="chữ ký số của cơ quan"),
-    "timestamp": BilingualText(en="timestamp", vi="dấu thời gian"),
-    "signer": BilingualText(en="stated by the signer", vi="theo đồng hồ trên máy của người ký"),
-    "weak": BilingualText(
-        en="weak: the certificate chain uses SHA-1", vi="chữ ký yếu: chuỗi chứng thư số dùng SHA-1"
-    ),
-    "unknown": BilingualText(en="unknown signer", vi="không rõ người ký"),
+    PENDING_STATUS: localize("signature verification is in progress"),
+    "valid": localize("valid"),
+    "invalid": localize("invalid"),
+    "unsigned": localize("unsigned", context="attachment"),
+    "indeterminate": localize("indeterminate", context="attachment"),
+    "intact": localize("{intact} of {count} signatures intact"),
+    "unchecked": localize("revocation status was not checked"),
+    "skipped": localize("not checked"),
+    "seal": localize("office seal"),
+    "timestamp": localize("timestamp"),
+    "signer": localize("stated by the signer"),
+    "weak": localize("weak: the certificate chain uses SHA-1"),
+    "unknown": localize("unknown signer"),
 }
 
 

@@ -9,7 +9,7 @@ from typing import Final
 from msgspec import structs
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.directory.change import FactDifference
 from axis.directory.records import get_office_at
 from axis.directory.values import (
@@ -35,54 +35,31 @@ from axis.trust.effects import ChangeEffect
 MAX_SENTENCES: Final = 200
 
 _TEXTS: Final = {
-    OfficeFact: BilingualText(vi="cơ quan {office_id}", en="the office {office_id}"),
-    StandingFact: BilingualText(
-        vi="{office_id} có cấp {level}, trạng thái {state}",
-        en="{office_id} is {state} at the level {level}",
+    OfficeFact: localize("the office {office_id}"),
+    StandingFact: localize("{office_id} is {state} at the level {level}"),
+    NameFact: localize("{office_id} has the name {name}"),
+    CodeFact: localize("{office_id} has the code {code}"),
+    ParentFact: localize("{office_id} is subordinate to {parent_id}"),
+    ContactFact: localize("{office_id} has the contact details {email} {phone} {address}"),
+    SystemFact: localize("the system {system_id} {name} ({receives_by}, {state})"),
+    ActingFact: localize("the system {system_id} sends and receives for {office_id}"),
+    SuccessionFact: localize("{successor_id} succeeds {office_id}"),
+    RuleFact: localize(
+        "the rule {kind} {matches} sends documents for {office_id} to {successor_id}"
     ),
-    NameFact: BilingualText(vi="{office_id} có tên {name}", en="{office_id} has the name {name}"),
-    CodeFact: BilingualText(vi="{office_id} dùng mã {code}", en="{office_id} has the code {code}"),
-    ParentFact: BilingualText(
-        vi="{office_id} trực thuộc {parent_id}", en="{office_id} is subordinate to {parent_id}"
-    ),
-    ContactFact: BilingualText(
-        vi="{office_id} có địa chỉ liên hệ {email} {phone} {address}",
-        en="{office_id} has the contact details {email} {phone} {address}",
-    ),
-    SystemFact: BilingualText(
-        vi="hệ thống {system_id} {name} ({receives_by}, {state})",
-        en="the system {system_id} {name} ({receives_by}, {state})",
-    ),
-    ActingFact: BilingualText(
-        vi="hệ thống {system_id} gửi, nhận văn bản cho {office_id}",
-        en="the system {system_id} sends and receives for {office_id}",
-    ),
-    SuccessionFact: BilingualText(
-        vi="{successor_id} kế thừa {office_id}", en="{successor_id} succeeds {office_id}"
-    ),
-    RuleFact: BilingualText(
-        vi="quy tắc {kind} {matches} chuyển văn bản của {office_id} tới {successor_id}",
-        en="the rule {kind} {matches} sends documents for {office_id} to {successor_id}",
-    ),
-    GroupFact: BilingualText(
-        vi="nhóm {name} ({group_id}) {rule}", en="the group {name} ({group_id}) {rule}"
-    ),
-    MemberFact: BilingualText(
-        vi="nhóm {group_id} gồm {office_id}", en="the group {group_id} includes {office_id}"
-    ),
+    GroupFact: localize("the group {name} ({group_id}) {rule}"),
+    MemberFact: localize("the group {group_id} includes {office_id}"),
 }
-_EXCLUSION: Final = BilingualText(
-    vi="nhóm {group_id} không gồm {office_id}", en="the group {group_id} excludes {office_id}"
-)
+_EXCLUSION: Final = localize("the group {group_id} excludes {office_id}")
 _GAINED, _LOST = (
-    BilingualText(vi="Thêm: {}", en="Added: {}"),
-    BilingualText(vi="Chấm dứt: {}", en="Ended: {}"),
+    localize("Added: {}"),
+    localize("Ended: {}"),
 )
 _FROM, _UNTIL = (
-    BilingualText(vi="từ {:%d/%m/%Y}", en="from {:%d/%m/%Y}"),
-    BilingualText(vi="đến {:%d/%m/%Y}", en="until {:%d/%m/%Y}"),
+    localize("from {:%d/%m/%Y}"),
+    localize("until {:%d/%m/%Y}"),
 )
-_MORE: Final = BilingualText(vi="Danh sách đã được rút gọn.", en="This list has been shortened.")
+_MORE: Final = localize("This list has been shortened.")
 
 
 def describe_effect(effect: ChangeEffect, lang: Lang) -> list[str]:

@@ -17,7 +17,7 @@ from typing import Final
 
 from msgspec import structs
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.directory.change import DirectoryChange, FactDifference, list_differences
 from axis.directory.change_scope import find_scope_violations
 from axis.directory.groups import NO_GROUPS, OfficeGroups
@@ -208,9 +208,10 @@ class ChangeEffect:
 
 def describe_signature_policy(system_id: str, policy: SignaturePolicy) -> RightChange:
     """Return the effect of giving a system a signature policy."""
-    text = BilingualText(
-        vi=f"Hệ thống {system_id} áp dụng chính sách chữ ký {policy}.",
-        en=f"The system {system_id} gets the signature policy {policy}.",
+    text = localize(
+        "The system {system_id} gets the signature policy {policy}.",
+        system_id=system_id,
+        policy=policy,
     )
     # A weak policy admits signers that no registered certificate identifies.
     weak = () if policy is SignaturePolicy.STRICT else ("cert register",)

@@ -7,28 +7,22 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.errors import Lang
 from axis.trust.values import SignaturePolicy
 
 #: The mark beside the sender, by the value of :class:`axis.trust.values.SignatureWeakness`.
 WEAKNESS_LABELS: Final[Mapping[str, BilingualText]] = {
-    "legacy-sha1": BilingualText(en="signed with SHA-1", vi="chữ ký số dùng SHA-1"),
-    "legacy-unsigned": BilingualText(en="not signed", vi="chưa ký số"),
-    "legacy-unregistered": BilingualText(
-        en="signer not verified", vi="chưa xác minh được bên ký số"
-    ),
-    "legacy-authority": BilingualText(
-        en="first-generation (G1) certificate", vi="chứng thư số thế hệ thứ nhất (G1)"
-    ),
+    "legacy-sha1": localize("signed with SHA-1"),
+    "legacy-unsigned": localize("not signed"),
+    "legacy-unregistered": localize("signer not verified"),
+    "legacy-authority": localize("first-generation (G1) certificate"),
 }
 #: With these weaknesses, nothing in a package proves who sent it.
 UNPROVEN_SENDER: Final = frozenset({"legacy-unsigned", "legacy-unregistered"})
-UNPROVEN_SENDER_TEXT: Final = BilingualText(
-    en="No signature on the package proves who sent it or that it is unchanged. A valid signature "
-    "inside an attached PDF still proves who signed that file.",
-    vi="Gói tin không có chữ ký số chứng minh nơi gửi và tính toàn vẹn. Chữ ký số hợp lệ trong tệp "
-    "PDF đính kèm vẫn chứng minh được ai đã ký tệp đó.",
+UNPROVEN_SENDER_TEXT: Final = localize(
+    "No signature on the package proves who sent it or that it is unchanged. A valid signature "
+    "inside an attached PDF still proves who signed that file."
 )
 
 
@@ -50,7 +44,7 @@ def explain_weakness(weak: str | None, lang: Lang) -> str:
 
 def describe_package_weakness(weak: str | None, lang: Lang) -> str:
     """Return the mark for a place where it could be taken to describe an attachment."""
-    noun = "Gói tin" if lang == "vi" else "Package"
+    noun = localize("Package", context="signature").in_language(lang)
     return f"{noun}: {describe_weakness(weak, lang)}" if weak else ""
 
 

@@ -33,11 +33,13 @@ from axis.envelope.types.registry import TypeVersionState
 from axis.ledger.commitments import COMMITMENT_NAMES
 from axis.ledger.events import LedgerEvent
 from axis.operations.doctor.values import CheckStatus
+from axis.services.accounts.action_texts import SENTENCE_CONTEXT, TITLE_CONTEXT
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.reconciliation import DiscrepancyKind
 from axis.services.peers.link_status import LinkState
 from axis.store.access_log import SigninEvent
 from axis.translations import GETTEXT_DOMAIN, LOCALE_FOLDER
+from axis.trust.actions import ACTIONS
 from axis.trust.inspection.explain import InspectionOutcome
 from axis.trust.registry import CertificateState
 from cli import SECTIONS, SUMMARIES, SUMMARIES_BELOW, axis
@@ -185,6 +187,13 @@ def _list_click_texts() -> list[Key]:
 def collect_texts() -> dict[tuple[Key, str], str]:
     """Return every text with its context, and the first place where it is used."""
     found = {(text, ""): place for text, place in said().items()}
+    for words, action in ACTIONS.items():
+        sentences = [
+            (each, SENTENCE_CONTEXT) for each in (action.sentence, *action.variants.values())
+        ]
+        for text, context in ((action.title, TITLE_CONTEXT), *sentences):
+            if text:
+                found.setdefault((text, context), f"axis {words}")
     for path in committed("axis/*.py", "adapters/*.py", "adapters/*.html"):
         for key in list_labels(path):
             found.setdefault(key, path.relative_to(CHECKOUT).as_posix())

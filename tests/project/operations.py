@@ -21,7 +21,7 @@ def checks_page() -> str:
     """Return the page of the checks that ``axis doctor`` runs."""
     page = "# Health checks\n`axis doctor` runs these checks. "
     page += "[Monitoring](reference/monitoring.md#check-results) explains the results.\n"
-    rows = [(f"`{check.name}`", check.en, check.why_en) for check in ALL_CHECKS]
+    rows = [(f"`{check.name}`", check.description.en, check.why.en) for check in ALL_CHECKS]
     return page + format_table(("Check", "Subject", "Why it matters"), rows)
 
 
@@ -46,8 +46,8 @@ def columns_page() -> str:
     page = "# Report columns\nThe keys are the field names in JSON output. "
     page += "[Reports](reference/reports.md) explains how documents are counted.\n"
     for group in (*COLUMN_GROUPS, DAILY_COLUMNS):
-        rows = [(f"`{c.key}`", c.en, c.about_en) for c in group.columns]
-        page += f"\n## {group.en}\n" + format_table(("Key", "Heading", "Description"), rows)
+        rows = [(f"`{c.key}`", c.heading.en, c.description.en) for c in group.columns]
+        page += f"\n## {group.heading.en}\n" + format_table(("Key", "Heading", "Description"), rows)
     return page
 
 
@@ -55,8 +55,8 @@ def columns_page_vi() -> str:
     """Return the page of the columns of all reports, in Vietnamese."""
     page = "# Các cột trong báo cáo\nKhóa là tên trường khi xuất báo cáo dưới dạng JSON.\n"
     for group in (*COLUMN_GROUPS, DAILY_COLUMNS):
-        rows = [(f"`{c.key}`", c.vi, c.about_vi) for c in group.columns]
-        page += f"\n## {group.vi}\n" + format_table(("Khóa", "Tên cột", "Ý nghĩa"), rows)
+        rows = [(f"`{c.key}`", c.heading.vi, c.description.vi) for c in group.columns]
+        page += f"\n## {group.heading.vi}\n" + format_table(("Khóa", "Tên cột", "Ý nghĩa"), rows)
     return page
 
 
@@ -73,7 +73,9 @@ def states_page() -> str:
         for state, row in TRANSITIONS.items()
     ]
     page += format_table(("State", *DeliveryEvent), transitions)
-    causes = [(f"`{code}`", c.owner, c.en, c.next_en) for code, c in DELIVERY_CAUSES.items()]
+    causes = [
+        (f"`{code}`", c.owner, c.text.en, c.next_step.en) for code, c in DELIVERY_CAUSES.items()
+    ]
     page += "\n## Why a delivery is delayed or has ended\n"
     return page + format_table(("Cause", "Responsible", "Description", "Next step"), causes)
 
@@ -81,7 +83,7 @@ def states_page() -> str:
 def causes_page_vi() -> str:
     """Return the page of the causes of delays, in Vietnamese."""
     rows = [
-        (f"`{code}`", RESPONSIBLE_PARTY_NAMES[cause.owner].vi, cause.vi, cause.next_vi)
+        (f"`{code}`", RESPONSIBLE_PARTY_NAMES[cause.owner].vi, cause.text.vi, cause.next_step.vi)
         for code, cause in DELIVERY_CAUSES.items()
     ]
     headings = ("Mã", "Bên xử lý", "Nguyên nhân", "Cách xử lý")

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import os
 import sys
 from collections.abc import Callable, Mapping
 from functools import partial
@@ -177,7 +178,12 @@ def _escape(text: str) -> str:
 
 
 if __name__ == "__main__":
-    for waiting in catalogue.renew():
+    compiled = catalogue.FILE.with_suffix(".mo")
+    imported = compiled.read_bytes()
+    missing = catalogue.renew()
+    if compiled.read_bytes() != imported:  # the imported labels have the former translations
+        os.execv(sys.executable, sys.orig_argv)
+    for waiting in missing:
         print(f"not translated: {waiting}", file=sys.stderr)
     for name, page in PAGES.items():
         (CHECKOUT / name).write_text(page(), encoding="utf-8")

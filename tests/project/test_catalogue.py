@@ -55,7 +55,7 @@ def test_a_translation_has_the_same_placeholders(known):
 
 def _list_placeholders(text: str) -> tuple[set[str], list[str]]:
     """Return all placeholders, and in their order those that are filled by position."""
-    found = PLACEHOLDER.findall(text)
+    found = PLACEHOLDER.findall(re.sub(r":%[^}]*\}", "}", text))  # the form of a date may differ
     return set(found), [each for each in found if re.match(r"%[ds]|\{[:}]", each)]
 
 

@@ -24,6 +24,7 @@ from axis._moved import find_current_path, load_alias_table
 from axis.bilingual import BilingualText
 from axis.delivery.model import ids
 from axis.errors import AxisError
+from axis.services.reports.columns import ReportColumn
 from tests.project.surface import check_python_line, describe_all, read_snapshot
 from tests.support.paths import CHECKOUT
 
@@ -182,6 +183,13 @@ def test_a_label_can_still_be_used_as_a_pair():
     with pytest.warns(DeprecationWarning, match="no longer the tuple"):
         english, vietnamese = BilingualText(vi="khẩn", en="urgent")
     assert (english, vietnamese) == ("urgent", "khẩn")
+
+
+def test_a_text_can_still_be_given_and_read_as_a_pair_of_fields():
+    column = ReportColumn(key="late", vi="Muộn", en="Late", about_vi="quá hạn", about_en="overdue")
+    assert column.description == BilingualText(en="overdue", vi="quá hạn")
+    assert (column.en, column.vi, column.about_en) == ("Late", "Muộn", "overdue")
+    assert dataclasses.replace(column, en="Slow", vi="Chậm").title("vi") == "Chậm"
 
 
 def find_labels(value):

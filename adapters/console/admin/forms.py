@@ -14,8 +14,8 @@ from adapters.console.request import ConsoleRequest
 from adapters.web.uploads import UploadedFile
 from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.errors import Refusal
+from axis.services.accounts.action_texts import get_action_title
 from axis.services.accounts.console_accounts import ConsoleAccountKind
-from axis.trust.actions import ACTIONS
 from axis.trust.effects import ChangeEffect
 
 _DECLARED_TITLE: Final = BilingualText(en="", vi="")
@@ -177,8 +177,8 @@ class AdminForm:
     is_relevant: Callable[[ConsoleRequest], bool] = lambda _: True
 
     def __post_init__(self) -> None:
-        if self.title is _DECLARED_TITLE and (title := ACTIONS[self.command].title):
-            object.__setattr__(self, "title", BilingualText(en=title.en, vi=title.vi))
+        if self.title is _DECLARED_TITLE:
+            object.__setattr__(self, "title", get_action_title(self.command))
         _put_vietnamese_first(self, "section", "title", "description", "links")
 
     @property
@@ -197,7 +197,7 @@ def _put_vietnamese_first(owner: object, *names: str) -> None:
 
     def convert(value: object) -> object:
         if isinstance(value, BilingualText):
-            return VietnameseFirstText(en=value.en, vi=value.vi)
+            return VietnameseFirstText.from_text(value)
         return type(value)(map(convert, value)) if isinstance(value, tuple | list) else value
 
     for name in names:

@@ -9,6 +9,7 @@ from uuid import UUID
 
 import click
 
+from axis.bilingual import localize
 from axis.commands.support.dates import add_period_options
 from axis.commands.support.filters import echo_selection, filter_option
 from axis.commands.support.language import translate
@@ -224,7 +225,6 @@ def acts(
       axis admin acts --document 7816/VPCP-TTĐT
       axis admin acts --by nam --command cert --json
     """
-    from axis.bilingual import BilingualText
     from axis.commands.support.selection import replace_file_by_digest
     from axis.services.accounts.action_objects import add_missing_objects
     from axis.services.accounts.action_search import find_admin_actions
@@ -239,7 +239,7 @@ def acts(
     echo_selection(selection)
     paths = [each.split() for each in {*REQUIRED_ROLES, *list_recorded_commands(session.engine)}]
     known = sorted({" ".join(path[: n + 1]) for path in paths for n in range(len(path))})
-    label = BilingualText(en="recorded command", vi="lệnh được ghi nhật ký")
+    label = localize("recorded command")
     recorded = find_admin_actions(
         resolver,
         selection,

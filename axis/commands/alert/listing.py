@@ -62,7 +62,7 @@ def list_(
       axis alert list --silences
       axis alert list --messages
     """
-    from axis.errors import FaultCategory, Lang, Refusal
+    from axis.errors import FaultCategory, Refusal
     from axis.operations.alerts.decide import is_silenced
     from axis.services.installation.alarms import list_alarms
 
@@ -71,7 +71,7 @@ def list_(
         _print_silences_or_messages(session, messages=shows_messages, limit=limit, as_json=as_json)
         return
     alarms, silences = list_alarms(session.engine, now=datetime.now(UTC), over=over)
-    lang: Lang = "vi" if session.lang == "vi" else "en"
+    lang = session.lang
     rows = []
     for alarm, care in alarms:
         refusal = Refusal(code=alarm.code, fault=FaultCategory.OUTAGE, facts=alarm.facts)

@@ -86,7 +86,7 @@ def report(
         log=log,
         province=province,
         letterhead=Letterhead(**letterhead),
-        lang="vi" if session.lang == "vi" else "en",
+        lang=session.lang,
     )
     write_output_file(file, content)
     click.echo(str(file))

@@ -127,7 +127,7 @@ def _open_path_checker(session: CommandSession) -> CertificatePathChecker:
     )
 
 
-def _print_trust_file_problems(checker: CertificatePathChecker, lang: str) -> bool:
+def _print_trust_file_problems(checker: CertificatePathChecker, lang: Lang) -> bool:
     """Print the problems in the trust files, and return whether any file is unreadable."""
     problems = checker.list_file_problems()
     for problem in problems:

@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.commands.support.output import format_utc_timestamp, format_vietnam_time
 from axis.envelope.dates import EdxmlDate, EdxmlTimestamp
 from axis.envelope.values import (
@@ -28,57 +28,53 @@ LabelledValue = tuple[str, str]
 
 #: Labels of the fields, in English and Vietnamese.
 FIELD_LABELS: Final = {
-    "kind": BilingualText(en="package", vi="gói tin"),
-    "from": BilingualText(en="from", vi="nơi gửi"),
-    "to": BilingualText(en="to", vi="nơi nhận"),
-    "sign": BilingualText(en="document number", vi="số, ký hiệu"),
-    "document_id": BilingualText(en="document ID", vi="mã văn bản"),
-    "type": BilingualText(en="document type", vi="loại văn bản"),
-    "subject": BilingualText(en="subject", vi="trích yếu"),
-    "content": BilingualText(en="content", vi="nội dung"),
-    "issued": BilingualText(en="issued", vi="ngày ban hành"),
-    "signer": BilingualText(en="signed by", vi="người ký"),
-    "due": BilingualText(en="due", vi="hạn xử lý"),
-    "priority": BilingualText(en="priority", vi="độ khẩn"),
-    "answers": BilingualText(en="answers", vi="trả lời văn bản"),
-    "reason": BilingualText(en="reason", vi="lý do"),
-    "concerns": BilingualText(en="concerns", vi="văn bản liên quan"),
-    "receiver": BilingualText(en="recipient change", vi="thay đổi nơi nhận"),
-    "replaces": BilingualText(en="replaces", vi="thay thế"),
-    "status": BilingualText(en="status", vi="trạng thái"),
-    "description": BilingualText(en="description", vi="mô tả"),
-    "staff": BilingualText(en="official", vi="người thực hiện"),
-    "at": BilingualText(en="at", vi="thời điểm"),
-    "hop": BilingualText(en="hop", vi="chặng chuyển tiếp"),
-    "attachment": BilingualText(en="attachment", vi="tệp đính kèm"),
-    "signature": BilingualText(en="signature", vi="chữ ký số"),
+    "kind": localize("package"),
+    "from": localize("from", context="field of a package"),
+    "to": localize("to", context="field of a package"),
+    "sign": localize("document number"),
+    "document_id": localize("document ID"),
+    "type": localize("document type"),
+    "subject": localize("subject", context="field of a package"),
+    "content": localize("content"),
+    "issued": localize("issued"),
+    "signer": localize("signed by"),
+    "due": localize("due", context="field of a package"),
+    "priority": localize("priority"),
+    "answers": localize("answers", context="field of a package"),
+    "reason": localize("reason"),
+    "concerns": localize("concerns"),
+    "receiver": localize("recipient change"),
+    "replaces": localize("replaces"),
+    "status": localize("status", context="package"),
+    "description": localize("description"),
+    "staff": localize("official"),
+    "at": localize("at"),
+    "hop": localize("hop"),
+    "attachment": localize("attachment"),
+    "signature": localize("signature"),
 }
 
 _BUSINESS_TYPE_LABELS: Final = {
-    BusinessType.NEW: BilingualText(en="new document", vi="văn bản mới"),
-    BusinessType.RECALL: BilingualText(en="recall", vi="thu hồi"),
-    BusinessType.UPDATE: BilingualText(en="update", vi="cập nhật"),
-    BusinessType.REPLACE: BilingualText(en="replacement", vi="thay thế"),
+    BusinessType.NEW: localize("new document"),
+    BusinessType.RECALL: localize("recall", context="field of a package"),
+    BusinessType.UPDATE: localize("update", context="field of a package"),
+    BusinessType.REPLACE: localize("replacement", context="field of a package"),
 }
 _STATUS_LABELS: Final = {
-    "01": BilingualText(en="arrived", vi="đã đến"),
-    "02": BilingualText(en="refused", vi="từ chối tiếp nhận"),
-    "03": BilingualText(en="registered", vi="đã tiếp nhận"),
-    "04": BilingualText(en="assigned", vi="phân công"),
-    "05": BilingualText(en="in progress", vi="đang xử lý"),
-    "06": BilingualText(en="completed", vi="hoàn thành"),
-    "13": BilingualText(en="recall requested", vi="yêu cầu lấy lại"),
-    "15": BilingualText(en="update or recall accepted", vi="đồng ý cập nhật, lấy lại"),
-    "16": BilingualText(en="update or recall refused", vi="từ chối cập nhật, lấy lại"),
+    "01": localize("arrived"),
+    "02": localize("refused", context="business status"),
+    "03": localize("registered", context="business status"),
+    "04": localize("assigned", context="business status"),
+    "05": localize("in progress"),
+    "06": localize("completed", context="business status"),
+    "13": localize("recall requested"),
+    "15": localize("update or recall accepted"),
+    "16": localize("update or recall refused"),
 }
 _SIGNATURE_LABELS: Final = {
-    "none": BilingualText(en="none", vi="không có"),
-    "placeholder": BilingualText(
-        en="placeholder only (not signed)", vi="chưa ký số (chỉ có phần tử giữ chỗ)"
-    ),
-    "xmldsig": BilingualText(
-        en="present (not verified by this command)", vi="có chữ ký số (lệnh này không kiểm tra)"
-    ),
+    "none": localize("none"),
+    "placeholder": localize("placeholder only (not signed)"),
+    "xmldsig": localize("present (not verified by this command)"),
 }
 
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.bilingual import localize
 from axis.commands.support.output import (
     json_option,
     print_json_object,
@@ -178,7 +179,10 @@ def show(session: CommandSession, file: Path, as_json: bool) -> None:
         described = {"file": str(file), "sha256": digest, "size_bytes": len(body)}
         print_json_object(described | serialize_envelope(package.envelope))
         return
-    head = ("mục", "nội dung") if session.lang == "vi" else ("field", "value")
+    head = [
+        text.in_language(session.lang)
+        for text in (localize("field"), localize("value", context="command output"))
+    ]
     print_table(head, list_envelope_fields(package.envelope, session.lang))
 
 

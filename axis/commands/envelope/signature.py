@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.bilingual import localize
 from axis.commands.office.directory import parse_time_option
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
@@ -320,52 +321,35 @@ def _print_verification_report(
     print_line(f"{file}: {translate(report.verdict.value)}")
     for step in report.steps:
         print_line(
-            f"  {translate(step.outcome.value):13} {_STEP_DESCRIPTIONS[step.name][session.lang]}"
+            f"  {translate(step.outcome.value):13} "
+            f"{_STEP_DESCRIPTIONS[step.name].in_language(session.lang)}"
         )
         if step.refusal is not None:
             print_refusal(step.refusal, session.lang)
 
 
 _STEP_DESCRIPTIONS = {
-    "limits": {
-        "en": "limits: size and counts within limits, UTF-8, no DOCTYPE, comments or processing "
-        "instructions",
-        "vi": "giới hạn: kích thước và số lượng trong mức cho phép, bảng mã UTF-8, không có "
-        "DOCTYPE, chú thích hoặc chỉ thị xử lý",
-    },
-    "well-formed": {"en": "well-formed XML", "vi": "XML đúng cú pháp"},
-    "schema": {
-        "en": "schema: the elements conform to QCVN 102",
-        "vi": "lược đồ: các phần tử tuân thủ QCVN 102",
-    },
-    "rules": {
-        "en": "additional rules: element counts, manifest and attachments are consistent",
-        "vi": "quy tắc bổ sung: số lượng phần tử, manifest và tệp đính kèm khớp nhau",
-    },
-    "signature": {
-        "en": "signature: the profile, digests and signature value are valid for the "
-        "certificate's key",
-        "vi": "chữ ký số: đúng cấu trúc quy định, mã băm chính xác, giá trị chữ ký khớp với khóa "
-        "của chứng thư số",
-    },
-    "second-reading": {
-        "en": "canonical form: an independent parse of the raw bytes gives the same result",
-        "vi": "dạng chuẩn hóa: phân tích độc lập dữ liệu gốc cho cùng kết quả",
-    },
-    "signxml": {
-        "en": "cross-check: the signxml library confirms the signature, unless it is unsupported",
-        "vi": "kiểm tra chéo: thư viện signxml xác nhận chữ ký số (bỏ qua nếu không hỗ trợ)",
-    },
-    "certificate": {
-        "en": "certificate: valid at the given time, chains to a trust anchor and is not revoked "
-        "(or matches --pin)",
-        "vi": "chứng thư số: còn hiệu lực, có chuỗi dẫn tới chứng thư số gốc và chưa bị thu hồi "
-        "(hoặc khớp với --pin)",
-    },
-    "attachments": {
-        "en": "attachments: every signed attachment is embedded or provided, and matches its "
-        "digest",
-        "vi": "tệp đính kèm: mọi tệp đã ký đều có trong gói tin hoặc được cung cấp riêng, và "
-        "khớp mã băm",
-    },
+    "limits": localize(
+        "limits: size and counts within limits, UTF-8, no DOCTYPE, comments or processing "
+        "instructions"
+    ),
+    "well-formed": localize("well-formed XML"),
+    "schema": localize("schema: the elements conform to QCVN 102"),
+    "rules": localize("additional rules: element counts, manifest and attachments are consistent"),
+    "signature": localize(
+        "signature: the profile, digests and signature value are valid for the certificate's key"
+    ),
+    "second-reading": localize(
+        "canonical form: an independent parse of the raw bytes gives the same result"
+    ),
+    "signxml": localize(
+        "cross-check: the signxml library confirms the signature, unless it is unsupported"
+    ),
+    "certificate": localize(
+        "certificate: valid at the given time, chains to a trust anchor and is not revoked (or "
+        "matches --pin)"
+    ),
+    "attachments": localize(
+        "attachments: every signed attachment is embedded or provided, and matches its digest"
+    ),
 }

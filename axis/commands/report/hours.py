@@ -126,6 +126,6 @@ def hours(
             session.engine, output, rows, form=form, by=grouping, period=(begin, end),
             area=", ".join(filter(None, (*(top.name for top in tops), *office, kind))),
             operator=session.settings.console.operator,
-            lang="vi" if session.lang == "vi" else "en",
+            lang=session.lang,
         )  # fmt: skip
     print_line(str(output))

@@ -38,7 +38,7 @@ def report_import_problems(session: CommandSession, *, as_json: bool) -> Iterato
     try:
         yield
     except TableRefusedError as error:
-        lang: Lang = "vi" if session.lang == "vi" else "en"
+        lang = session.lang
         if as_json:
             for problem in error.problems:
                 print_json_object(_serialize_problem(problem, lang))
@@ -47,7 +47,7 @@ def report_import_problems(session: CommandSession, *, as_json: bool) -> Iterato
         raise
 
 
-def print_import_warnings(remarks: Sequence[Refusal], lang: str) -> None:
+def print_import_warnings(remarks: Sequence[Refusal], lang: Lang) -> None:
     """Print warnings about values that were converted or skipped during an import.
 
     The number of warnings of each kind is limited. The remaining warnings are only counted.

@@ -285,16 +285,15 @@ def _is_new_file(out: TextIO) -> bool:
     return stat.S_ISREG(state.st_mode) and state.st_size == 0
 
 
-def print_refusal(refusal: Refusal, lang: str) -> None:
+def print_refusal(refusal: Refusal, lang: Lang) -> None:
     """Print an error on stderr with its code, message, location and next step."""
-    language: Lang = "vi" if lang == "vi" else "en"
-    first, *rest = f"{refusal.code}: {strip_control_chars(refusal.text(language))}".split("\n")
+    first, *rest = f"{refusal.code}: {strip_control_chars(refusal.text(lang))}".split("\n")
     for part in (first, *(f"  {part}" for part in rest)):
         click.echo("\n".join(wrap_text(part, get_output_width(err=True), indent="  ")), err=True)
     if refusal.place and refusal.place.xpath:
         line = f" ({refusal.place.line})" if refusal.place.line else ""
         print_line(f"  {refusal.place.xpath}{line}", err=True)
-    print_paragraph(f"  → {refusal.hint(language)}", err=True)
+    print_paragraph(f"  → {refusal.hint(lang)}", err=True)
 
 
 def print_line(text: str, *, out: TextIO | None = None, err: bool = False) -> None:

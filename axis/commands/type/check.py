@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -16,6 +16,7 @@ from axis.commands.support.output import (
     print_message,
 )
 from axis.commands.support.session import CommandSession
+from axis.errors import Lang
 from axis.formats.bounded import read_package
 
 if TYPE_CHECKING:
@@ -103,7 +104,7 @@ def test(context: click.Context, what: str, payloads: tuple[Path, ...], as_json:
 
 
 @contextmanager
-def report_type_problems(lang: str, *, as_json: bool) -> Iterator[None]:
+def report_type_problems(lang: Lang, *, as_json: bool) -> Iterator[None]:
     """Print the problems if a message type is rejected inside the ``with`` block.
 
     Raises:
@@ -118,11 +119,10 @@ def report_type_problems(lang: str, *, as_json: bool) -> Iterator[None]:
         raise
 
 
-def print_type_problems(problems: Sequence[Refusal], lang: str, *, as_json: bool) -> None:
+def print_type_problems(problems: Sequence[Refusal], lang: Lang, *, as_json: bool) -> None:
     """Print a message type's problems as JSON Lines on stdout, or as text on stderr."""
-    chosen: Any = "vi" if lang == "vi" else "en"
     for problem in problems:
-        text = problem.text(chosen)
+        text = problem.text(lang)
         if as_json:
             print_json_object({"code": problem.code, "text": text, "facts": dict(problem.facts)})
         else:

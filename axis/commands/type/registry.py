@@ -17,6 +17,7 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.session import CommandSession
+from axis.errors import Lang
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -78,17 +79,16 @@ def show(session: CommandSession, type_id: str, as_json: bool) -> None:
 
     shown = describe_message_type(session.engine, type_id)
     rules = shown.rules
-    lang = "vi" if session.lang == "vi" else "en"
     deadline = rules.deadline
     facts: dict[str, object] = {
         **_build_type_row(rules, session.lang),
-        "about": getattr(rules.about, lang),
+        "about": rules.about.in_language(session.lang),
         "state": shown.state,
         "namespace": rules.namespace,
         "root": rules.root,
         "schema": rules.schema,
         "read": rules.paths(),
-        "steps": {step: getattr(words, lang) for step, words in rules.steps.items()},
+        "steps": {step: words.in_language(session.lang) for step, words in rules.steps.items()},
         "statuses": list(rules.statuses),
         "sent_by": list(rules.send.levels) or "any level",
         "received_by": list(rules.receive.levels) or "any level",
@@ -222,8 +222,8 @@ def _change_type_state(
         print_result("message type {type} is now {state}", type=rules.id, state=wanted)
 
 
-def _build_type_row(rules: MessageTypeRules, lang: str) -> dict[str, object]:
-    name = rules.name.vi if lang == "vi" else rules.name.en
+def _build_type_row(rules: MessageTypeRules, lang: Lang) -> dict[str, object]:
+    name = rules.name.in_language(lang)
     return {"type": rules.type, "version": rules.version, "name": name}
 
 

@@ -12,7 +12,9 @@ from datetime import datetime
 from typing import Final, NamedTuple
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText, localize
 from axis.errors import Lang
+from axis.formats.numbers import convert_separators
 from axis.formats.writing import find_problem_cells
 
 TableValue = str | int | float | None
@@ -116,9 +118,9 @@ class ReportDocument:
     sections: Sequence[Section]
     data_sheets: Sequence[DataSheet] = ()
 
-    def translate(self, vi: str, en: str) -> str:
+    def translate(self, text: BilingualText) -> str:
         """Return the text in the language of the report."""
-        return vi if self.lang == "vi" else en
+        return text.in_language(self.lang)
 
 
 class ReportHeading(NamedTuple):
@@ -144,16 +146,18 @@ def build_heading(document: ReportDocument) -> ReportHeading:
     """Return the heading of a report, dated in Vietnam time."""
     translate, letterhead = document.translate, document.letterhead
     day = document.issued_at.astimezone(VIETNAM_TIMEZONE)
-    month = f"{day.month:02}" if day.month < 3 else day.month  # as Decree 30/2020 prescribes
-    date = translate(f"ngày {day:%d} tháng {month} năm {day.year}", f"{day:%d/%m/%Y}")
-    issuer = letterhead.issuer or translate("Đơn vị vận hành Trục", "Operator of the axis")
+    short = f"{day:%m}" if day.month < 3 else str(day.month)  # as Decree 30/2020 prescribes
+    month = BilingualText(en=f"{day:%m}", vi=short)
+    date = translate(localize("{day:%d}/{month}/{year}", day=day, month=month, year=day.year))
+    issuer = letterhead.issuer or translate(localize("Operator of the axis"))
+    number = translate(localize("No.", context="number of a document"))
     return ReportHeading(
         issuer=issuer.upper(),
-        number=f"{translate('Số:', 'No.')} {_BLANK}/BC-{_BLANK}",
-        country=translate("CỘNG HÒA XÃ HỘI CHỦ NGHĨA VIỆT NAM", "SOCIALIST REPUBLIC OF VIET NAM"),
-        motto=translate("Độc lập - Tự do - Hạnh phúc", "Independence - Freedom - Happiness"),
+        number=f"{number} {_BLANK}/BC-{_BLANK}",
+        country=translate(localize("SOCIALIST REPUBLIC OF VIET NAM")),
+        motto=translate(localize("Independence - Freedom - Happiness")),
         place_and_date=f"{letterhead.place or _BLANK}, {date}",
-        kind=translate("BÁO CÁO", "REPORT"),
+        kind=translate(localize("REPORT")),
     )
 
 
@@ -162,13 +166,13 @@ def build_signature_fields(document: ReportDocument) -> tuple[SignatureField, Si
     translate = document.translate
     return (
         SignatureField(
-            translate("NGƯỜI LẬP BÁO CÁO", "PREPARED BY"),
-            translate("(Ký, ghi rõ họ tên)", "(Signature and full name)"),
+            translate(localize("PREPARED BY")),
+            translate(localize("(Signature and full name)")),
             document.letterhead.author,
         ),
         SignatureField(
-            translate("THỦ TRƯỞNG CƠ QUAN", "HEAD OF THE ISSUING BODY"),
-            translate("(Ký, ghi rõ họ tên, đóng dấu)", "(Signature, full name and seal)"),
+            translate(localize("HEAD OF THE ISSUING BODY")),
+            translate(localize("(Signature, full name and seal)")),
             document.letterhead.signer,
         ),
     )
@@ -187,8 +191,8 @@ class TableLine(NamedTuple):
 def list_table_headings(table: Table, document: ReportDocument) -> list[str]:
     """Return the headings of all columns of a table."""
     has_codes = any(row.code for row in table.rows)
-    first = ("Mã định danh", "Office code") if has_codes else ("STT", "No.")
-    return [document.translate(*first), table.label_heading, *table.headings]
+    first = localize("Office code") if has_codes else localize("No.", context="number of a row")
+    return [document.translate(first), table.label_heading, *table.headings]
 
 
 def list_table_lines(table: Table, document: ReportDocument) -> list[TableLine]:
@@ -200,7 +204,7 @@ def list_table_lines(table: Table, document: ReportDocument) -> list[TableLine]:
         lines.append(TableLine(cells, row.remark, row.group if row.group != group else ""))
         group = row.group
     if table.total and len(lines) > 1:
-        label = document.translate("Tổng cộng", "Total")
+        label = document.translate(localize("Total"))
         lines.append(TableLine(["", label, *table.total], is_total=True))
     columns = [place + 2 for place in table.problem_columns]  # after the code and the label
     return [line._replace(problems=find_problem_cells(line.cells, columns)) for line in lines]
@@ -209,5 +213,5 @@ def list_table_lines(table: Table, document: ReportDocument) -> list[TableLine]:
 def format_value(value: TableValue, lang: Lang) -> str:
     """Format a value for display, with the language's thousands separator."""
     if isinstance(value, int):
-        return f"{value:,}".replace(",", "." if lang == "vi" else ",")
+        return convert_separators(f"{value:,}", lang)
     return "" if value is None else str(value)

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC
 from typing import Any, Final, NamedTuple
 
+from axis.bilingual import localize
 from axis.formats.reports.document import (
     BarChart,
     Block,
@@ -98,8 +99,8 @@ class _ReportSheetWriter:
 
     def __init__(self, book: Any, document: ReportDocument) -> None:
         self._book, self._document = book, document
-        self._sheet = book.add_worksheet(document.translate("Báo cáo", "Report"))
-        self._charts = ChartWriter(book, document.translate("Số liệu biểu đồ", "Chart data"))
+        self._sheet = book.add_worksheet(document.translate(localize("Report")))
+        self._charts = ChartWriter(book, document.translate(localize("Chart data")))
         self._sections = [section for section in document.sections if not section.is_detail]
         blocks = (block for section in self._sections for block in section.blocks)
         counts = [len(block.headings) for block in blocks if isinstance(block, Table)]

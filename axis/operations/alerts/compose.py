@@ -13,6 +13,7 @@ from uuid import UUID, uuid5
 import msgspec
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import localize
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.formats.sanitizing import to_single_line
 from axis.operations.alerts.decide import AlertDecision, AlertKind
@@ -25,39 +26,24 @@ ALERT_SIGNATURE_TAG: Final = "axis-alert"
 _MESSAGE_ID_NAMESPACE: Final = UUID("6f2f1a52-8d0e-5a0b-9d52-2b6a3c1f7a10")
 _MAX_CODES_IN_SUBJECT: Final = 5
 
-_TRANSLATIONS: Final[Mapping[Lang, Mapping[str, str]]] = {
-    "vi": {
-        AlertKind.RAISED: "cảnh báo mới",
-        AlertKind.AGAIN: "cảnh báo chưa được xử lý",
-        AlertKind.ESCALATED: "cảnh báo chưa có người tiếp nhận xử lý, chuyển cấp trên",
-        AlertKind.OVER: "đã khắc phục",
-        AlertKind.TEST: "thư kiểm tra",
-        "since": "Bắt đầu từ",
-        "times": "số lần",
-        "next": "Cách xử lý",
-        "ack": "Để tiếp nhận xử lý, chạy lệnh",
-        "test": "Đây là thư kiểm tra chức năng gửi cảnh báo của Trục liên thông văn bản. Thư này "
-        "không báo hiệu sự cố.",
-        "foot": "Để xem tất cả cảnh báo, chạy lệnh axis alert list. Để tạm tắt thông báo, chạy "
-        "lệnh axis alert silence.",
-        "and": "và {count} cảnh báo khác",
-    },
-    "en": {
-        AlertKind.RAISED: "new alert",
-        AlertKind.AGAIN: "unacknowledged alert",
-        AlertKind.ESCALATED: "escalated alert",
-        AlertKind.OVER: "resolved",
-        AlertKind.TEST: "test alert",
-        "since": "Since",
-        "times": "times",
-        "next": "Next step",
-        "ack": "To acknowledge this alert, run",
-        "test": "This is a test message from the document interconnection axis. No action is "
-        "required.",
-        "foot": "To list all alerts, run axis alert list. To mute notifications temporarily, run "
-        "axis alert silence.",
-        "and": "and {count} more",
-    },
+_TEXTS: Final = {
+    AlertKind.RAISED: localize("new alert"),
+    AlertKind.AGAIN: localize("unacknowledged alert"),
+    AlertKind.ESCALATED: localize("escalated alert"),
+    AlertKind.OVER: localize("resolved"),
+    AlertKind.TEST: localize("test alert"),
+    "since": localize("Since"),
+    "times": localize("times"),
+    "next": localize("Next step"),
+    "ack": localize("To acknowledge this alert, run"),
+    "test": localize(
+        "This is a test message from the document interconnection axis. No action is required."
+    ),
+    "foot": localize(
+        "To list all alerts, run axis alert list. To mute notifications temporarily, run axis "
+        "alert silence."
+    ),
+    "and": localize("and {count} more"),
 }
 
 
@@ -129,7 +115,7 @@ def build_alert_mail(message: AlertMessage, *, sender: str, name: str, lang: Lan
 
     The Message-ID stays the same when the email is retried.
     """
-    words = _TRANSLATIONS[lang]
+    words = _select_texts(lang)
     kind = AlertKind(message.kind)
     codes = sorted({str(alarm["code"]) for alarm in message.alarms})
     shown = ", ".join(codes[:_MAX_CODES_IN_SUBJECT])
@@ -150,8 +136,12 @@ def build_alert_mail(message: AlertMessage, *, sender: str, name: str, lang: Lan
     return mail
 
 
+def _select_texts(lang: Lang) -> dict[str, str]:
+    return {key: text.in_language(lang) for key, text in _TEXTS.items()}
+
+
 def _render_mail_text(message: AlertMessage, lang: Lang) -> str:
-    words = _TRANSLATIONS[lang]
+    words = _select_texts(lang)
     if message.kind == AlertKind.TEST:
         return words["test"] + "\n"
     paragraphs = []

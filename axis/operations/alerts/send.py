@@ -17,7 +17,8 @@ from typing import Final
 from uuid import UUID
 
 from axis.addresses import redact_passwords
-from axis.errors import AxisError, Lang, describe_io_error
+from axis.bilingual import parse_language
+from axis.errors import AxisError, describe_io_error
 from axis.metrics import increment_counter
 from axis.operations.alerts.compose import (
     ALERT_SIGNATURE_TAG,
@@ -161,7 +162,7 @@ class AlertSender:
             key = "escalate_to" if target in parse_mail_addresses(alerts.escalate_to) else "mail_to"
             raise AxisError("alert.settings", key=key, got=target, expected="NAME@DOMAIN")
         sender = alerts.mail_from if is_mail_entry(alerts.mail_from) else f"axis@{socket.getfqdn()}"
-        lang: Lang = "en" if alerts.lang == "en" else "vi"
+        lang = parse_language(alerts.lang)
         mail = build_alert_mail(message, sender=sender, name=self.name, lang=lang)
         if refused := self.submit_mail(mail, parse_mail_addresses([message.target])):
             raise build_recipient_error(alerts.smtp_host, refused)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import sqlalchemy as sa
 
 from axis.addresses import redact_values
+from axis.bilingual import BilingualText, keep_former_fields
 from axis.errors import AxisError, Fact, load_error_catalogue
 from axis.settings import Settings
 
@@ -102,16 +103,15 @@ class CheckContext:
         vars(self)["_broker"] = broker
 
 
+@keep_former_fields(description="", why="why_")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HealthCheck:
     """The definition of a health check."""
 
     name: str
     look: Callable[[CheckContext, CheckFindings], None]
-    en: str  #: the description of the check
-    vi: str
-    why_en: str  #: the reason why the check matters
-    why_vi: str
+    description: BilingualText
+    why: BilingualText  #: the reason why the check matters
     needs: tuple[str, ...] = ()  #: checks that must pass before this one can run
     is_watched: bool = True  #: False if the scheduler does not repeat it, and raises no alert
 

@@ -8,21 +8,27 @@ from datetime import datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from axis.services.accounts.argument_labels import ARGUMENT_LABELS, EARLIER_LABELS
-from axis.trust.actions import ACTIONS
+from axis.bilingual import BilingualText, localize, untranslated
+from axis.services.accounts.argument_labels import find_argument_label
+from axis.trust.actions import ACTIONS, get_action
 
 if TYPE_CHECKING:
     from axis.directory.snapshot import Directory
     from axis.errors import Lang
     from axis.store.administrators import AdminAction
 
-#: The Vietnamese and English sentences. ``COMMAND+NAME`` applies if there is that argument.
-ACTION_TEXTS: Final = {
-    f"{command}+{name}".removesuffix("+"): (text.vi, text.en)
+#: The contexts of the declarations' texts in the catalogue.
+TITLE_CONTEXT: Final = "action title"
+SENTENCE_CONTEXT: Final = "action sentence"
+#: ``COMMAND+NAME`` applies if there is that argument.
+_SENTENCES: Final = {
+    f"{command}+{name}".removesuffix("+"): localize(text, context=SENTENCE_CONTEXT)
     for command, action in ACTIONS.items()
     for name, text in {"": action.sentence, **action.variants}.items()
     if text
 }
+#: The same table in the form that the verifier page embeds.
+ACTION_TEXTS: Final = {key: (text.vi, text.en) for key, text in _SENTENCES.items()}
 OFFICE_ARGUMENTS: Final = re.compile(
     r"address|branch|codes?|communes|default|hold|into|left_out|member|office|parent.*|province"
     r"|receiver|recipients?|sender|to|within"
@@ -48,6 +54,12 @@ _OUTPUT_OPTIONS: Final = frozenset({"csv", "table", "no_pager"})
 MAX_VALUES: Final = 10
 _QUOTATION_MARK: Final = re.compile('["“-‟″‶〝-〟＂]')
 _Namer = Callable[[str], str]
+
+
+def get_action_title(command: str) -> BilingualText:
+    """Return the declared title of a command, or else the command itself."""
+    title = get_action(command).title
+    return localize(title, context=TITLE_CONTEXT) if title else untranslated(command)
 
 
 def describe_admin_action(
@@ -114,15 +126,15 @@ def format_admin_action(
     verifier page of audit files repeats this function in ``wording.js``.
     """
     quote = str if is_earlier else quote_unless_plain
-    side, command = lang == "en", action.command
+    command = action.command
     arguments = action.arguments if is_earlier else list_shown_arguments(action.arguments)
     values = {
         name: _format_value(name, value, name_office, name_system, is_earlier=is_earlier)
         for name, value in arguments.items()
         if name not in _OUTPUT_OPTIONS and (name, value) != ("recorded_by", action.who)
     }
-    key = next(filter(ACTION_TEXTS.get, (f"{command}+{name}" for name in values)), command)
-    template = ACTION_TEXTS.get(key, ("chạy lệnh {command}", "ran the command {command}"))[side]
+    key = next(filter(_SENTENCES.get, (f"{command}+{name}" for name in values)), command)
+    template = _SENTENCES.get(key, localize("ran the command {command}")).in_language(lang)
 
     def fill(match: re.Match[str]) -> str:
         names = [name for name in ALIASES.get(match[1], (match[1],)) if name in values]
@@ -131,20 +143,19 @@ def format_admin_action(
     text = re.sub(r"\{(\w+)\}", fill, template).strip()
     values.pop(key.partition("+")[2], None)
     details = _join_details(values, lang, is_earlier=is_earlier)
-    parts = [f"{quote(action.who)} {('đã ', '')[side]}{text}" + (details and f" ({details})")]
+    done = localize("{who} {action}", context="past tense", who=quote(action.who), action=text)
+    parts = [done.in_language(lang) + (details and f" ({details})")]
     if action.failure:
-        attempt = ("KHÔNG HOÀN TẤT ({}). Thao tác đã thử", "NOT COMPLETED ({}). The attempt was")
+        attempt = localize("NOT COMPLETED ({}). The attempt was")
         if re.fullmatch("[0-9]+/[0-9]+", action.failure):
-            attempt = (
-                "SỐ LƯỢT ĐÃ THAY ĐỔI: {}. Thao tác",
-                "DELIVERIES CHANGED: {}. The command was",
-            )
-        parts[0] = f"{attempt[side].format(action.failure)}: {parts[0]}"
+            attempt = localize("DELIVERIES CHANGED: {}. The command was")
+        parts[0] = f"{attempt.in_language(lang).format(action.failure)}: {parts[0]}"
     if action.approved_by:
-        parts.append(f"{('Người phê duyệt:', 'Approved by')[side]} {quote(action.approved_by)}")
+        approval = localize("Approved by {approved_by}", approved_by=quote(action.approved_by))
+        parts.append(approval.in_language(lang))
     if action.why:
         why = action.why.strip().removesuffix(".") if is_earlier else quote_text(action.why)
-        parts.insert(1 if is_earlier else 2, f"{('Lý do', 'Reason')[side]}: {why}")
+        parts.insert(1 if is_earlier else 2, localize("Reason: {why}", why=why).in_language(lang))
     return " ".join(f"{'. '.join(parts)}.".split())
 
 
@@ -190,7 +201,6 @@ def _join_details(values: Mapping[str, str], lang: Lang, *, is_earlier: bool) ->
 
 def get_argument_label(name: str, lang: Lang, *, is_earlier: bool = False) -> str:
     """Return the words that introduce an argument in a sentence."""
-    table = EARLIER_LABELS if is_earlier else ARGUMENT_LABELS
-    labels = (pair[lang == "en"] for names, pair in table.items() if name in names.split())
-    label = next(labels, name.replace("_", " "))
+    found = find_argument_label(name, is_earlier=is_earlier)
+    label = found.in_language(lang) if found else name.replace("_", " ")
     return label[:1].lower() + label[1:]

@@ -21,7 +21,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from axis.addresses import ADDRESS_NAMES, is_plain_address, redact_refused_address, redact_values
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, LedgerEntry, StoredLedgerEntry, parse_leaf
@@ -437,14 +437,14 @@ def describe_role_change(
     """Yield the effect of replacing an account's roles."""
     from axis.trust.effects import RightChange  # slow to import for a role check
 
-    for command, roles, vi, en in (
-        ("admin add", new - old, "được cấp quyền", "gets the roles"),
-        ("admin remove", old - new, "bị thu hồi quyền", "loses the roles"),
+    for command, roles, text in (
+        ("admin add", new - old, localize("{name} gets the roles: {roles}.")),
+        ("admin remove", old - new, localize("{name} loses the roles: {roles}.")),
     ):
         if named := ", ".join(sorted(roles)):
             yield RightChange(
                 commands=(command, "admin role"),
-                text=BilingualText(vi=f"{name} {vi}: {named}.", en=f"{name} {en}: {named}."),
+                text=text.format(name=name, roles=named),
                 key=f"{name} {named}",
                 is_national=True,
             )

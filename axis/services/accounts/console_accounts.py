@@ -17,7 +17,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.directory.scope import require_province
 from axis.errors import AxisError
 from axis.services.accounts.approvers import list_issuers, require_remaining_administrator
@@ -70,11 +70,9 @@ _DEFAULT_ROLES: Final = {
     ConsoleAccountKind.REGISTRAR: AdminRole.REGISTRAR,
 }
 _ACTION_TEXTS: Final = {
-    "add": BilingualText(vi="Tài khoản {} ({}) được tạo.", en="The account {} ({}) is created."),
-    "reset": BilingualText(
-        vi="Tài khoản {} ({}) được cấp mật khẩu mới.", en="The account {} ({}) gets a new password."
-    ),
-    "remove": BilingualText(vi="Tài khoản {} ({}) bị xóa.", en="The account {} ({}) is removed."),
+    "add": localize("The account {} ({}) is created."),
+    "reset": localize("The account {} ({}) gets a new password."),
+    "remove": localize("The account {} ({}) is removed."),
 }
 
 

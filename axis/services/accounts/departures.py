@@ -16,7 +16,7 @@ from uuid import UUID, uuid4
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.errors import AxisError
 from axis.services.accounts.admin_actions import (
     APPROVAL_LIFETIME,
@@ -190,9 +190,7 @@ def _describe_departure(departure: Departure) -> Iterator[RightChange]:
     if record or departure.ends_commands or (departure.requests and not departure.roles):
         yield RightChange(
             commands=("admin remove", "console account remove") if record else ("admin remove",),
-            text=BilingualText(
-                vi=f"{name} bị chấm dứt mọi quyền truy cập.", en=f"{name} loses all access."
-            ),
+            text=localize("{name} loses all access.", name=name),
             key=f"{name} {record and record.created_at.timestamp()}",
             office_ids=office_ids,
             is_national=is_national,

@@ -8,7 +8,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.errors import Lang
 from axis.formats.spelling import extract_search_words
 from axis.ledger.entry import EntrySealer
@@ -34,128 +34,66 @@ class PersonalDataCategory:
     kept: str  #: the retention period
 
 
-_UNLIMITED_RETENTION: Final[BilingualText] = BilingualText(
-    en="no time limit", vi="không giới hạn thời gian"
+_UNLIMITED_RETENTION: Final[BilingualText] = localize("no time limit")
+_ACCOUNTABILITY_PURPOSE: Final = localize(
+    "to prove who made each change; the ledger contains a cryptographic commitment to this data"
 )
-_ACCOUNTABILITY_PURPOSE: Final = BilingualText(
-    en="to prove who made each change; the ledger contains a cryptographic commitment to this data",
-    vi="để chứng minh người đã thực hiện từng thay đổi; sổ cái lưu giá trị cam kết mật mã của "
-    "dữ liệu này",
-)
-_SIGNER_PURPOSE: Final = BilingualText(en="to prove who signed", vi="để chứng minh người đã ký")
-_CONTENT_PURPOSE: Final = BilingualText(
-    en="to deliver each package unchanged", vi="để chuyển phát nguyên vẹn từng gói tin"
-)
-_CONTENT_RETENTION: Final = BilingualText(
-    en="until the content's retention period ends", vi="đến hết thời hạn lưu trữ nội dung gói tin"
-)
+_SIGNER_PURPOSE: Final = localize("to prove who signed")
+_CONTENT_PURPOSE: Final = localize("to deliver each package unchanged")
+_CONTENT_RETENTION: Final = localize("until the content's retention period ends")
 
 #: The description and the purpose of each category of data.
 DATA_CATEGORIES: Final[Mapping[str, tuple[BilingualText, BilingualText]]] = {
     "subjects": (
-        BilingualText(
-            en="documents whose subject contains every word of the person's name",
-            vi="văn bản có trích yếu chứa tất cả các từ trong họ tên của cá nhân",
-        ),
-        BilingualText(
-            en="to deliver and search for official documents, and to prove their delivery",
-            vi="để chuyển phát, tra cứu và chứng minh việc gửi, nhận văn bản",
-        ),
+        localize("documents whose subject contains every word of the person's name"),
+        localize("to deliver and search for official documents, and to prove their delivery"),
     ),
     "certificates": (
-        BilingualText(
-            en="certificates issued in the person's name",
-            vi="chứng thư số cấp cho cá nhân có họ tên này",
-        ),
-        BilingualText(
-            en="to verify current and past signatures",
-            vi="để kiểm tra chữ ký số, kể cả chữ ký trên văn bản cũ",
-        ),
+        localize("certificates issued in the person's name"),
+        localize("to verify current and past signatures"),
     ),
     "searches": (
-        BilingualText(
-            en="searches for the person's name, stored as keyed hashes of the search terms",
-            vi="các lượt tìm kiếm theo họ tên này (từ khóa được lưu dưới dạng mã băm có khóa)",
-        ),
-        BilingualText(
-            en="to keep an audit trail of searches",
-            vi="để truy vết hoạt động tìm kiếm của người dùng",
-        ),
+        localize("searches for the person's name, stored as keyed hashes of the search terms"),
+        localize("to keep an audit trail of searches"),
     ),
     "contacts": (
-        BilingualText(
-            en="office contact details and the reminders sent to that address",
-            vi="địa chỉ liên hệ của cơ quan và các thông báo nhắc việc đã gửi",
-        ),
-        BilingualText(
-            en="to notify the office of overdue documents",
-            vi="để thông báo cho cơ quan về văn bản quá hạn",
-        ),
+        localize("office contact details and the reminders sent to that address"),
+        localize("to notify the office of overdue documents"),
     ),
     "account": (
-        BilingualText(
-            en="roles, console account and sign-in sessions",
-            vi="vai trò, tài khoản trang quản trị và các phiên đăng nhập",
-        ),
-        BilingualText(en="to enforce access control", vi="để kiểm soát quyền truy cập"),
+        localize("roles, console account and sign-in sessions"),
+        localize("to enforce access control"),
     ),
     "acts": (
-        BilingualText(
-            en="changes and decisions made by the account", vi="các thao tác do tài khoản thực hiện"
-        ),
+        localize("changes and decisions made by the account"),
         _ACCOUNTABILITY_PURPOSE,
     ),
     "readings": (
-        BilingualText(
-            en="documents and search results viewed by the account",
-            vi="văn bản và kết quả tìm kiếm mà tài khoản đã xem",
-        ),
-        BilingualText(
-            en="to keep an audit trail of document access", vi="để truy vết việc xem văn bản"
-        ),
+        localize("documents and search results viewed by the account"),
+        localize("to keep an audit trail of document access"),
     ),
     "signins": (
-        BilingualText(
-            en="sign-ins and password changes of the account, with network addresses",
-            vi="các lần đăng nhập, đổi mật khẩu của tài khoản, kèm địa chỉ mạng",
-        ),
-        BilingualText(
-            en="to detect misuse of the account", vi="để phát hiện việc sử dụng trái phép tài khoản"
-        ),
+        localize("sign-ins and password changes of the account, with network addresses"),
+        localize("to detect misuse of the account"),
     ),
     "signed-packages": (
-        BilingualText(
-            en="packages signed with a certificate in the person's name",
-            vi="gói tin được ký bằng chứng thư số mang họ tên này",
-        ),
+        localize("packages signed with a certificate in the person's name"),
         _SIGNER_PURPOSE,
     ),
     "signed-files": (
-        BilingualText(
-            en="PDF attachments with the person's digital signature",
-            vi="tệp PDF đính kèm có chữ ký số của cá nhân",
-        ),
+        localize("PDF attachments with the person's digital signature"),
         _SIGNER_PURPOSE,
     ),
     "signers": (
-        BilingualText(
-            en="stored documents that name the person as their signer",
-            vi="văn bản đang lưu trữ ghi cá nhân là người ký",
-        ),
+        localize("stored documents that name the person as their signer"),
         _CONTENT_PURPOSE,
     ),
     "officials": (
-        BilingualText(
-            en="stored documents and statuses that name the person as the responsible official",
-            vi="văn bản và trạng thái xử lý đang lưu trữ ghi cá nhân là cán bộ xử lý",
-        ),
+        localize("stored documents and statuses that name the person as the responsible official"),
         _CONTENT_PURPOSE,
     ),
     "unread": (
-        BilingualText(
-            en="stored packages that could not be read and may also name the person",
-            vi="gói tin đang lưu trữ nhưng không đọc được, có thể cũng ghi họ tên này",
-        ),
+        localize("stored packages that could not be read and may also name the person"),
         _CONTENT_PURPOSE,
     ),
 }
@@ -208,7 +146,7 @@ def summarize_personal_data(
             found["signed-files"] = personal_data_store.count_pdf_files_by_signer(connection, words)
     found |= in_contents or {}
     days = retention.readings_days
-    limited = BilingualText(en=f"{days} days", vi=f"{days} ngày") if days else _UNLIMITED_RETENTION
+    limited = localize("{days} days", days=days) if days else _UNLIMITED_RETENTION
     kept = dict.fromkeys(("searches", "readings", "signins"), limited)
     kept |= dict.fromkeys(in_contents or (), _CONTENT_RETENTION)
     return [

@@ -6,22 +6,16 @@ from collections.abc import Container, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.dossiers import DossierGrant, DossierRights
 from axis.directory.group_changes import find_affected_offices, iter_membership_changes
 from axis.directory.values import ActingFact, OfficeState
 from axis.trust.effects import ChangeEffect, RightChange
 
-_JOINS: Final = BilingualText(vi="{} vào nhóm {}.", en="{} joins the group {}.")
-_LEAVES: Final = BilingualText(vi="{} rời nhóm {}.", en="{} leaves the group {}.")
-_DOSSIERS: Final = BilingualText(
-    vi="Hồ sơ của {} được đồng bộ bởi hệ thống {} theo quyền đã cấp.",
-    en="The dossiers of {} come under the grant of the system {}.",
-)
-_WEAK: Final = BilingualText(
-    vi="Gói tin của {} được áp dụng chính sách chữ ký yếu của hệ thống {}.",
-    en="The packages of {} come under the weak signature policy of the system {}.",
-)
+_JOINS: Final = localize("{} joins the group {}.")
+_LEAVES: Final = localize("{} leaves the group {}.")
+_DOSSIERS: Final = localize("The dossiers of {} come under the grant of the system {}.")
+_WEAK: Final = localize("The packages of {} come under the weak signature policy of the system {}.")
 
 
 def iter_side_effects(

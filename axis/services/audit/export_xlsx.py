@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.errors import Lang
 from axis.formats.writing import create_workbook, write_sheet
 from axis.services.audit.rows import ExportFilter, ExportRow
@@ -15,51 +15,53 @@ from axis.services.audit.texts import describe_period, say
 from axis.store.checkpoints import SignedCheckpoint
 from axis.trust.weaknesses import mark_sender
 
-#: The columns that are printed, with their English and Vietnamese headings and their widths.
-_PRINTED_COLUMNS: Final[Mapping[str, tuple[str, str, int]]] = {
-    "index": ("Ledger index", "Số thứ tự", 10),
-    "local_time": ("Time (Vietnam)", "Thời điểm (giờ Việt Nam)", 20),
-    "sign": ("Document number", "Số, ký hiệu", 20),
-    "kind_label": ("Message type", "Loại thông điệp", 17),
-    "event_label": ("Event", "Sự kiện", 30),
-    "sender_name": ("Sender", "Cơ quan gửi", 32),
-    "served_name": ("Receiving office", "Cơ quan nhận", 32),
-    "state_label": ("Delivery state at export", "Trạng thái chuyển phát khi xuất dữ liệu", 22),
-    "status_label": ("Status", "Trạng thái xử lý", 22),
-    "reason_label": ("Cause", "Nguyên nhân", 40),
+#: The columns that are printed, with their headings and their widths.
+_PRINTED_COLUMNS: Final = {
+    "index": (localize("Ledger index"), 10),
+    "local_time": (localize("Time (Vietnam)"), 20),
+    "sign": (localize("Document number"), 20),
+    "kind_label": (localize("Message type"), 17),
+    "event_label": (localize("Event"), 30),
+    "sender_name": (localize("Sender", context="audit trail"), 32),
+    "served_name": (localize("Receiving office"), 32),
+    "state_label": (localize("Delivery state at export"), 22),
+    "status_label": (localize("Status"), 22),
+    "reason_label": (localize("Cause"), 40),
 }
 #: The columns that follow them, for filtering and for finding a row's proof.
-_REFERENCE_COLUMNS: Final[Mapping[str, tuple[str, str, int]]] = {
-    "weak_label": ("Weak signature", "Chữ ký số yếu", 22),
-    "sender": ("Sender's code", "Mã cơ quan gửi", 16),
-    "served_code": ("Receiving office's code", "Mã cơ quan nhận", 16),
-    "recipient": ("Code as addressed", "Mã nơi nhận ghi trong gói tin", 16),
-    "recipient_name": ("Office as addressed", "Nơi nhận ghi trong gói tin", 36),
-    "document_id": ("Document ID", "Mã định danh văn bản", 44),
-    "package_id": ("Package ID", "Mã gói tin", 38),
-    "delivery_id": ("Delivery ID", "Mã lượt chuyển phát", 38),
-    "body": ("Package hash", "Mã băm gói tin", 68),
-    "entry_id": ("Entry ID", "Mã bản ghi", 38),
-    "leaf_hash": ("Entry hash", "Mã băm bản ghi", 68),
-    "proof": ("Ledger year and index", "Năm và số thứ tự trong sổ cái", 16),
+_REFERENCE_COLUMNS: Final = {
+    "weak_label": (localize("Weak signature"), 22),
+    "sender": (localize("Sender's code", context="audit trail"), 16),
+    "served_code": (localize("Receiving office's code"), 16),
+    "recipient": (localize("Code as addressed"), 16),
+    "recipient_name": (localize("Office as addressed"), 36),
+    "document_id": (localize("Document ID", context="audit trail"), 44),
+    "package_id": (localize("Package ID"), 38),
+    "delivery_id": (localize("Delivery ID"), 38),
+    "body": (localize("Package hash"), 68),
+    "entry_id": (localize("Entry ID"), 38),
+    "leaf_hash": (localize("Entry hash"), 68),
+    "proof": (localize("Ledger year and index"), 16),
 }
-XLSX_COLUMNS: Final = {**_PRINTED_COLUMNS, **_REFERENCE_COLUMNS}
-_TIME_COLUMN: Final = list(XLSX_COLUMNS).index("local_time")
+_COLUMNS: Final = _PRINTED_COLUMNS | _REFERENCE_COLUMNS
+#: Kept for programs written against 1.2.0.
+XLSX_COLUMNS: Final = {name: (text.en, text.vi, width) for name, (text, width) in _COLUMNS.items()}
+_TIME_COLUMN: Final = list(_COLUMNS).index("local_time")
 
 
 def write_readable_xlsx(
     path: Path, rows: Iterable[ExportRow], *, lang: Lang, notes: Sequence[str]
 ) -> None:
     """Write rows that have readable columns to a workbook, below a title and ``notes``."""
-    title = "Nhật ký gửi, nhận văn bản" if lang == "vi" else "Audit trail of documents"
+    title = localize("Audit trail of documents").in_language(lang)
     with create_workbook(str(path), constant_memory=True) as book:
         write_sheet(
             book,
-            "Sổ cái" if lang == "vi" else "Ledger",
-            [vi if lang == "vi" else en for en, vi, _ in XLSX_COLUMNS.values()],
+            localize("Ledger").in_language(lang),
+            [heading.in_language(lang) for heading, _ in _COLUMNS.values()],
             _iter_cells(rows, lang),
             above=[title, *notes],
-            widths=[width for _, _, width in XLSX_COLUMNS.values()],
+            widths=[width for _, width in _COLUMNS.values()],
             printed=len(_PRINTED_COLUMNS),
         )
 
@@ -72,7 +74,7 @@ def _iter_cells(rows: Iterable[ExportRow], lang: Lang) -> Iterator[list[object]]
         }
         if row["weak"]:
             named["sender_name"] = mark_sender(str(named["sender_name"]), str(row["weak"]), lang)
-        cells: list[object] = [named[name] for name in XLSX_COLUMNS]
+        cells: list[object] = [named[name] for name in _COLUMNS]
         if row["local_time"]:
             cells[_TIME_COLUMN] = datetime.fromisoformat(str(row["local_time"]))
         yield cells

@@ -8,7 +8,7 @@ from functools import cache, lru_cache
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText, untranslated
+from axis.bilingual import BilingualText, localize, untranslated
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, DELIVERY_STATE_LABELS
 from axis.delivery.national.doubts import DELIVERY_DOUBTS
 from axis.delivery.transport.causes import describe_reason
@@ -23,134 +23,69 @@ from axis.trust.weaknesses import WEAKNESS_LABELS
 
 #: Each label is given in English and in Vietnamese, in that order.
 EVENT_LABELS: Final[Mapping[LedgerEvent, BilingualText]] = {
-    LedgerEvent.SUBMISSION_ACCEPTANCE: BilingualText(
-        en="accepted by the axis", vi="Trục tiếp nhận gói tin"
-    ),
-    LedgerEvent.SUBMISSION_REJECTION: BilingualText(
-        en="refused by the axis", vi="Trục từ chối gói tin"
-    ),
-    LedgerEvent.RELAY_ACCEPTANCE: BilingualText(
-        en="accepted by the peer", vi="trục liên kết tiếp nhận"
-    ),
-    LedgerEvent.RELAY_REJECTION: BilingualText(
-        en="refused by the peer", vi="trục liên kết từ chối"
-    ),
-    LedgerEvent.RELAY_FAILURE: BilingualText(
-        en="transfer to the peer failed", vi="chuyển sang trục liên kết thất bại"
-    ),
-    LedgerEvent.CONSIGNMENT_ACCEPTANCE: BilingualText(
-        en="registered by the recipient", vi="nơi nhận vào sổ"
-    ),
-    LedgerEvent.CONSIGNMENT_REJECTION: BilingualText(
-        en="refused by the recipient", vi="nơi nhận từ chối"
-    ),
-    LedgerEvent.ACCEPTANCE_REJECTION_EXPIRY: BilingualText(
-        en="no reply in time", vi="hết thời hạn phản hồi"
-    ),
-    LedgerEvent.CONTENT_CONSIGNMENT: BilingualText(
-        en="queued for the recipient", vi="chuyển vào hộp thư nơi nhận"
-    ),
-    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: BilingualText(
-        en="delivery failed", vi="chuyển phát thất bại"
-    ),
-    LedgerEvent.CONSIGNMENT_NOTIFICATION: BilingualText(
-        en="recipient notified", vi="thông báo cho nơi nhận"
-    ),
-    LedgerEvent.CONSIGNMENT_NOTIFICATION_FAILURE: BilingualText(
-        en="notification of the recipient failed", vi="thông báo cho nơi nhận thất bại"
-    ),
-    LedgerEvent.CONSIGNMENT_HELD: BilingualText(en="held", vi="tạm giữ"),
-    LedgerEvent.CONSIGNMENT_RELEASED: BilingualText(en="released", vi="cho chuyển tiếp"),
-    LedgerEvent.CONSIGNMENT_PARKED: BilingualText(en="parked", vi="tạm dừng"),
-    LedgerEvent.CONSIGNMENT_RECALLED: BilingualText(en="recalled", vi="thu hồi"),
-    LedgerEvent.CONSIGNMENT_REDIRECTED: BilingualText(en="redirected", vi="chuyển hướng"),
-    LedgerEvent.CONTENT_FETCH: BilingualText(
-        en="fetched by the receiving system", vi="hệ thống nhận đã tải về"
-    ),
-    LedgerEvent.CONTENT_HANDOVER: BilingualText(
-        en="confirmed by the receiving system", vi="hệ thống nhận đã xác nhận"
-    ),
-    LedgerEvent.CONTENT_HANDOVER_FAILURE: BilingualText(
-        en="not accepted by the receiving system", vi="hệ thống nhận không tiếp nhận"
-    ),
-    LedgerEvent.BUSINESS_STATUS: BilingualText(
-        en="status reported", vi="phản hồi trạng thái xử lý"
-    ),
-    LedgerEvent.CHANGE_REQUEST: BilingualText(en="change requested", vi="yêu cầu thay đổi"),
-    LedgerEvent.DEADLINE_REMINDER: BilingualText(en="deadline reminder", vi="nhắc hạn xử lý"),
-    LedgerEvent.ATTACHMENT_CHECK: BilingualText(
-        en="attachment checked", vi="kiểm tra tệp đính kèm"
-    ),
-    LedgerEvent.BODY_PURGE: BilingualText(en="content deleted", vi="xóa nội dung gói tin"),
-    LedgerEvent.LEGAL_HOLD: BilingualText(en="legal hold placed", vi="áp dụng lệnh bảo lưu"),
-    LedgerEvent.LEGAL_HOLD_LIFTED: BilingualText(en="legal hold lifted", vi="gỡ lệnh bảo lưu"),
-    LedgerEvent.LEDGER_CONTINUATION: BilingualText(en="ledger continued", vi="nối tiếp sổ cái"),
-    LedgerEvent.LEDGER_GAP: BilingualText(en="gap in the ledger", vi="sổ cái bị gián đoạn"),
-    LedgerEvent.KEY_CHANGE: BilingualText(en="ledger key changed", vi="thay khóa sổ cái"),
-    LedgerEvent.LEDGER_EXPORT: BilingualText(
-        en="export for an auditor", vi="xuất dữ liệu kiểm toán"
-    ),
-    LedgerEvent.ADMINISTRATIVE_ACT: BilingualText(
-        en="administrative action", vi="thao tác quản trị"
-    ),
-    LedgerEvent.READINGS_RECORDED: BilingualText(
-        en="access log recorded", vi="ghi sổ nhật ký truy cập"
-    ),
-    LedgerEvent.READINGS_PURGE: BilingualText(en="access log deleted", vi="xóa nhật ký truy cập"),
+    LedgerEvent.SUBMISSION_ACCEPTANCE: localize("accepted by the axis"),
+    LedgerEvent.SUBMISSION_REJECTION: localize("refused by the axis", context="audit label"),
+    LedgerEvent.RELAY_ACCEPTANCE: localize("accepted by the peer"),
+    LedgerEvent.RELAY_REJECTION: localize("refused by the peer"),
+    LedgerEvent.RELAY_FAILURE: localize("transfer to the peer failed"),
+    LedgerEvent.CONSIGNMENT_ACCEPTANCE: localize("registered by the recipient"),
+    LedgerEvent.CONSIGNMENT_REJECTION: localize("refused by the recipient"),
+    LedgerEvent.ACCEPTANCE_REJECTION_EXPIRY: localize("no reply in time"),
+    LedgerEvent.CONTENT_CONSIGNMENT: localize("queued for the recipient"),
+    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: localize("delivery failed"),
+    LedgerEvent.CONSIGNMENT_NOTIFICATION: localize("recipient notified"),
+    LedgerEvent.CONSIGNMENT_NOTIFICATION_FAILURE: localize("notification of the recipient failed"),
+    LedgerEvent.CONSIGNMENT_HELD: localize("held"),
+    LedgerEvent.CONSIGNMENT_RELEASED: localize("released", context="audit label"),
+    LedgerEvent.CONSIGNMENT_PARKED: localize("parked"),
+    LedgerEvent.CONSIGNMENT_RECALLED: localize("recalled", context="audit label"),
+    LedgerEvent.CONSIGNMENT_REDIRECTED: localize("redirected", context="audit label"),
+    LedgerEvent.CONTENT_FETCH: localize("fetched by the receiving system"),
+    LedgerEvent.CONTENT_HANDOVER: localize("confirmed by the receiving system"),
+    LedgerEvent.CONTENT_HANDOVER_FAILURE: localize("not accepted by the receiving system"),
+    LedgerEvent.BUSINESS_STATUS: localize("status reported"),
+    LedgerEvent.CHANGE_REQUEST: localize("change requested"),
+    LedgerEvent.DEADLINE_REMINDER: localize("deadline reminder"),
+    LedgerEvent.ATTACHMENT_CHECK: localize("attachment checked"),
+    LedgerEvent.BODY_PURGE: localize("content deleted"),
+    LedgerEvent.LEGAL_HOLD: localize("legal hold placed"),
+    LedgerEvent.LEGAL_HOLD_LIFTED: localize("legal hold lifted"),
+    LedgerEvent.LEDGER_CONTINUATION: localize("ledger continued"),
+    LedgerEvent.LEDGER_GAP: localize("gap in the ledger"),
+    LedgerEvent.KEY_CHANGE: localize("ledger key changed"),
+    LedgerEvent.LEDGER_EXPORT: localize("export for an auditor"),
+    LedgerEvent.ADMINISTRATIVE_ACT: localize("administrative action"),
+    LedgerEvent.READINGS_RECORDED: localize("access log recorded"),
+    LedgerEvent.READINGS_PURGE: localize("access log deleted"),
 }
 #: The reasons that are neither delivery causes nor error codes.
 _REASON_LABELS: Final[Mapping[str, BilingualText]] = {
-    "due-soon": BilingualText(en="a reply is due soon", vi="sắp đến hạn trả lời"),
-    "late-remind": BilingualText(en="overdue", vi="quá hạn"),
-    "late-escalate": BilingualText(
-        en="still overdue after a reminder", vi="vẫn quá hạn sau khi được nhắc"
-    ),
-    "misdelivered": BilingualText(
-        en="a revoked directory change had sent it elsewhere",
-        vi="bị chuyển nhầm theo một thay đổi danh mục đã hủy",
-    ),
-    "moved-here": BilingualText(
-        en="the recipient has moved to this axis", vi="nơi nhận đã chuyển sang Trục"
-    ),
-    "reordered": BilingualText(
-        en="queued again to keep the order of versions",
-        vi="xếp lại hàng đợi để giữ đúng thứ tự các phiên bản",
-    ),
-    "given-again": BilingualText(
-        en="given again after the office had been asked to return it",
-        vi="được gửi lại sau khi nơi nhận đã nhận yêu cầu thu hồi",
-    ),
-    "national-sender": BilingualText(
-        en="sender reported by the national axis", vi="nơi gửi theo Trục quốc gia"
-    ),
+    "due-soon": localize("a reply is due soon"),
+    "late-remind": localize("overdue", context="due date"),
+    "late-escalate": localize("still overdue after a reminder"),
+    "misdelivered": localize("a revoked directory change had sent it elsewhere"),
+    "moved-here": localize("the recipient has moved to this axis"),
+    "reordered": localize("queued again to keep the order of versions"),
+    "given-again": localize("given again after the office had been asked to return it"),
+    "national-sender": localize("sender reported by the national axis"),
     **DELIVERY_DOUBTS,
-    "possible-duplicate": BilingualText(en="may have arrived twice", vi="có thể đến hai lần"),
-    "possible-copy": BilingualText(
-        en="may arrive with the copy for others", vi="có thể đến cùng bản gửi nơi khác"
-    ),
-    "registered": BilingualText(
-        en="the recipient has registered the document", vi="nơi nhận đã vào sổ văn bản đến"
-    ),
+    "possible-duplicate": localize("may have arrived twice"),
+    "possible-copy": localize("may arrive with the copy for others"),
+    "registered": localize("the recipient has registered the document"),
 }
 LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, BilingualText]]] = {
     "event": {get_event_name(event): pair for event, pair in EVENT_LABELS.items()},
     "state": {state.value: pair for state, pair in DELIVERY_STATE_LABELS.items()},
     "refusal": {  # the state of a refused package
         "refused": EVENT_LABELS[LedgerEvent.SUBMISSION_REJECTION],
-        "resubmitted": BilingualText(
-            en="refused, and submitted again", vi="bị từ chối, sau đó được gửi lại"
-        ),
+        "resubmitted": localize("refused, and submitted again"),
     },
     # Stored audit files are verified with these words, which are those of the standard.
     "status": {
         **BUSINESS_STATUS_LABELS,
-        "13": BilingualText(en="13, recall requested", vi="13, yêu cầu lấy lại văn bản"),
-        "15": BilingualText(
-            en="15, update or recall accepted", vi="15, đồng ý cập nhật hoặc lấy lại"
-        ),
-        "16": BilingualText(
-            en="16, update or recall refused", vi="16, từ chối cập nhật hoặc lấy lại"
-        ),
+        "13": localize("13, recall requested", context="audit label"),
+        "15": localize("15, update or recall accepted", context="audit label"),
+        "16": localize("16, update or recall refused", context="audit label"),
     },
     "reason": _REASON_LABELS,
     "weak": WEAKNESS_LABELS,

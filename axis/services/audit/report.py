@@ -9,7 +9,7 @@ from datetime import date, datetime, timedelta
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.labels import DELIVERY_STATE_LABELS
 from axis.delivery.transport.causes import DELIVERY_CAUSES
 from axis.delivery.transport.states import FINAL_STATES, DeliveryState
@@ -42,33 +42,27 @@ from axis.store.audit_statistics import AuditStatistics, OfficeAuditCounts
 
 #: A longer period is charted by month, and then by year.
 _MAX_CHART_COLUMNS: Final = 92
-_TITLE: Final = BilingualText(vi="Báo cáo kiểm toán", en="Audit report")
-_SUBJECT: Final = BilingualText(
-    vi="Số liệu kiểm toán Trục liên thông văn bản",
-    en="Audit figures of the document interconnection axis",
-)
+_TITLE: Final = localize("Audit report")
+_SUBJECT: Final = localize("Audit figures of the document interconnection axis")
 _ACCEPTED, _REFUSED = (
-    BilingualText(vi="Tiếp nhận", en="Accepted"),
-    BilingualText(vi="Từ chối", en="Refused"),
+    localize("Accepted"),
+    localize("Refused"),
 )
 _PACKAGES, _DELIVERIES = (
-    BilingualText(vi="Số gói tin", en="Packages"),
-    BilingualText(vi="Số lượt", en="Deliveries"),
+    localize("Packages"),
+    localize("Deliveries", context="audit report"),
 )
-_UNKNOWN_SENDER: Final = BilingualText(vi="Không xác định được nơi gửi", en="Unidentified senders")
+_UNKNOWN_SENDER: Final = localize("Unidentified senders")
 _OFFICE_COLUMNS: Final = (
-    ReportColumn(key="accepted", vi="Gói tin được tiếp nhận", en="Packages accepted"),
-    ReportColumn(key="refused", vi="Gói tin bị từ chối", en="Packages refused", is_problem=True),
+    ReportColumn(key="accepted", heading=localize("Packages accepted")),
+    ReportColumn(key="refused", heading=localize("Packages refused"), is_problem=True),
     *(DAILY_COLUMNS_BY_KEY[key] for key in ("arose", "delivered", "left", "ended")),
 )
-_OFFICE_HEADINGS: Final = [BilingualText(vi=column.vi, en=column.en) for column in _OFFICE_COLUMNS]
-_SUMMARY_NOTE: Final = BilingualText(
-    vi="Gói tin mọi loại được tính cho nơi gửi. Lượt đến chỉ gồm văn bản, như trong báo cáo tuần; "
-    "không gồm gói tin trạng thái và lượt đã chuyển hướng. Kết thúc khác gồm các lượt bị thu "
-    "hồi, bị từ chối, quá hạn chuyển phát hoặc bị hủy.",
-    en="Packages of all types are counted for their sender. As in the weekly report, incoming "
-    "deliveries are those of documents, without statuses and redirected deliveries. A delivery "
-    "has ended otherwise if it was recalled, refused or cancelled, or if it expired.",
+_OFFICE_HEADINGS: Final = [column.heading for column in _OFFICE_COLUMNS]
+_SUMMARY_NOTE: Final = localize(
+    "Packages of all types are counted for their sender. As in the weekly report, incoming "
+    "deliveries are those of documents, without statuses and redirected deliveries. A delivery has "
+    "ended otherwise if it was recalled, refused or cancelled, or if it expired."
 )
 
 
@@ -110,10 +104,8 @@ def build_audit_document(report: AuditReport, letterhead: Letterhead, lang: Lang
     """Return the document from which the files of an audit report are rendered."""
     begin, end = f"{report.begin:%d/%m/%Y}", f"{report.end:%d/%m/%Y}"
     as_of = f"{report.made_at.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
-    period = BilingualText(vi=f"Từ ngày {begin} đến ngày {end}", en=f"From {begin} to {end}")
-    time = BilingualText(
-        vi=f"Số liệu tính đến {as_of} (giờ Việt Nam).", en=f"Figures as of {as_of} (Vietnam time)."
-    )
+    period = localize("From {begin} to {end}", begin=begin, end=end)
+    time = localize("Figures as of {as_of} (Vietnam time).", as_of=as_of)
     details = [*_build_count_sections(report, lang), _build_ledger_section(report.ledger, lang)]
     return ReportDocument(
         lang=lang,
@@ -179,11 +171,11 @@ def _build_chart(report: AuditReport, lang: Lang) -> list[ColumnChart]:
     if not days:
         return []
     span = [min(days) + timedelta(days=n) for n in range((max(days) - min(days)).days + 1)]
-    pattern, title = "%d/%m", BilingualText(vi="Số gói tin theo ngày", en="Packages per day")
+    pattern, title = "%d/%m", localize("Packages per day")
     if len(span) > _MAX_CHART_COLUMNS * 30:
-        pattern, title = "%Y", BilingualText(vi="Số gói tin theo năm", en="Packages per year")
+        pattern, title = "%Y", localize("Packages per year")
     elif len(span) > _MAX_CHART_COLUMNS:
-        pattern, title = "%m/%Y", BilingualText(vi="Số gói tin theo tháng", en="Packages per month")
+        pattern, title = "%m/%Y", localize("Packages per month")
     columns: dict[str, tuple[int, int]] = {}
     for day in span:
         label, (accepted, refused) = day.strftime(pattern), days.get(day, (0, 0))
@@ -214,23 +206,20 @@ def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
 
     return [
         build(
-            BilingualText(vi="Gói tin bị từ chối", en="Refused packages"),
-            BilingualText(vi="Lý do", en="Reason"),
+            localize("Refused packages"),
+            localize("Reason"),
             _PACKAGES,
             ((_describe_refusal(code, lang), n) for code, n in statistics.refusals.items()),
         ),
         build(
-            BilingualText(
-                vi="Lượt chuyển phát mọi loại gói tin theo trạng thái",
-                en="Deliveries of all message types by state",
-            ),
-            BilingualText(vi="Trạng thái", en="State"),
+            localize("Deliveries of all message types by state"),
+            localize("State"),
             _DELIVERIES,
             ((_describe_state(name, lang), n) for name, n in statistics.deliveries.items()),
         ),
         build(
-            BilingualText(vi="Lượt chuyển phát bị gián đoạn", en="Interrupted deliveries"),
-            BilingualText(vi="Nguyên nhân", en="Cause"),
+            localize("Interrupted deliveries"),
+            localize("Cause"),
             _DELIVERIES,
             (
                 (DELIVERY_CAUSES[name].get_text(lang) if name in DELIVERY_CAUSES else name, n)
@@ -238,23 +227,21 @@ def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
             ),
         ),
         build(
-            BilingualText(vi="Văn bản gửi đi có hạn xử lý", en="Sent documents with a due date"),
-            BilingualText(vi="Kết quả", en="Outcome"),
-            BilingualText(vi="Số văn bản", en="Documents"),
+            localize("Sent documents with a due date"),
+            localize("Outcome"),
+            localize("Documents", context="count"),
             zip(
-                ("hoàn thành đúng hạn", "hoàn thành muộn hoặc quá hạn chưa hoàn thành")
-                if lang == "vi"
-                else ("completed on time", "completed late, or not completed by the due date"),
+                (
+                    localize("completed on time").in_language(lang),
+                    localize("completed late, or not completed by the due date").in_language(lang),
+                ),
                 (statistics.due_kept, statistics.due_missed),
                 strict=True,
             ),
         ),
         build(
-            BilingualText(
-                vi="Chữ ký số yếu được chấp nhận theo ngoại lệ",
-                en="Weak signatures accepted by exception",
-            ),
-            BilingualText(vi="Điểm yếu", en="Weakness"),
+            localize("Weak signatures accepted by exception"),
+            localize("Weakness"),
             _PACKAGES,
             (
                 (describe_value("weak", name, lang) or name, n)
@@ -266,33 +253,26 @@ def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
 
 def _build_ledger_section(ledger: LedgerSummary, lang: Lang) -> Section:
     rows = (
-        (BilingualText(vi="Đã ký", en="Signed"), ledger.signed),
-        (BilingualText(vi="Đã được chứng kiến", en="Witnessed"), ledger.witnessed),
-        (BilingualText(vi="Có dấu thời gian", en="Timestamped"), ledger.timestamped),
+        (localize("Signed"), ledger.signed),
+        (localize("Witnessed"), ledger.witnessed),
+        (localize("Timestamped"), ledger.timestamped),
     )
     blocks: list[Block] = [
         Table(
-            label_heading=BilingualText(vi="Tình trạng", en="State").in_language(lang),
-            headings=[BilingualText(vi="Số bản ghi", en="Entries").in_language(lang)],
+            label_heading=localize("State", context="condition").in_language(lang),
+            headings=[localize("Entries").in_language(lang)],
             rows=[TableRow(label=name.in_language(lang), values=[n]) for name, n in rows],
         )
     ]
     blocks += [Paragraph(gap.in_language(lang)) for gap in ledger.gaps]
     if ledger.root is not None:
         size = format_value(ledger.signed, lang)
-        name = BilingualText(
-            vi=f"Mã băm gốc của {size} bản ghi đã ký", en=f"Root hash of the {size} signed entries"
-        )
+        name = localize("Root hash of the {size} signed entries", size=size)
         blocks.append(Paragraph(f"{name.in_language(lang)}: {ledger.root.hex()}", is_note=True))
     if ledger.log not in (0, ledger.year):
-        scope = BilingualText(
-            vi=f"Các số liệu này chỉ tính sổ cái {ledger.log}.",
-            en=f"These figures cover only log {ledger.log}.",
-        )
+        scope = localize("These figures cover only log {log}.", log=ledger.log)
         blocks.insert(1, Paragraph(scope.in_language(lang)))
-    title = BilingualText(
-        vi=f"Sổ cái năm {ledger.year} của toàn Trục", en=f"The axis's ledger for {ledger.year}"
-    )
+    title = localize("The axis's ledger for {year}", year=ledger.year)
     return Section(title=title.in_language(lang), blocks=blocks)
 
 
@@ -303,11 +283,11 @@ def _build_data_sheets(
         return [text.in_language(lang) for text in texts]
 
     figures, offices, days = translate(
-        BilingualText(vi="Số liệu", en="Figures"),
-        BilingualText(vi="Từng cơ quan", en="Offices"),
-        BilingualText(vi="Từng ngày", en="Days"),
+        localize("Figures"),
+        localize("Offices", context="audit report"),
+        localize("Days"),
     )
-    unknown, total = translate(_UNKNOWN_SENDER, BilingualText(vi="Tổng cộng", en="Total"))
+    unknown, total = translate(_UNKNOWN_SENDER, localize("Total"))
     office_rows: list[Sequence[str | int]] = [
         (place.code, place.name or unknown, place.province_name, *_sum_counts(lines))
         for place, lines in group_report_lines(report.lines, ReportScope(), ReportGrouping.OFFICE)
@@ -316,9 +296,9 @@ def _build_data_sheets(
         DataSheet(
             name=figures,
             headings=translate(
-                BilingualText(vi="Phần", en="Section"),
-                BilingualText(vi="Nội dung", en="Subject"),
-                BilingualText(vi="Giá trị", en="Value"),
+                localize("Section"),
+                localize("Subject", context="audit report"),
+                localize("Value"),
             ),
             rows=[
                 (section.title, row.label, *row.values)
@@ -331,8 +311,8 @@ def _build_data_sheets(
         DataSheet(
             name=offices,
             headings=translate(
-                BilingualText(vi="Mã định danh", en="Office code"),
-                BilingualText(vi="Cơ quan", en="Office"),
+                localize("Office code"),
+                localize("Office"),
                 PROVINCE_HEADING,
                 *_OFFICE_HEADINGS,
             ),
@@ -343,7 +323,7 @@ def _build_data_sheets(
         ),
         DataSheet(
             name=days,
-            headings=translate(BilingualText(vi="Ngày", en="Day"), _ACCEPTED, _REFUSED),
+            headings=translate(localize("Day"), _ACCEPTED, _REFUSED),
             rows=[(f"{day:%d/%m/%Y}", *pair) for day, pair in report.statistics.days.items()],
             problem_columns=[2],
         ),
@@ -351,16 +331,12 @@ def _build_data_sheets(
 
 
 def _describe_no_figures(lang: Lang) -> Paragraph:
-    return Paragraph(BilingualText(vi="Không phát sinh.", en="None.").in_language(lang))
+    return Paragraph(localize("None.").in_language(lang))
 
 
 def _describe_refusal(code: str, lang: Lang) -> str:
     title = Refusal(code=code, fault=FaultCategory.INPUT).title(lang)
-    return (
-        f"{BilingualText(vi='mã lỗi', en='error').in_language(lang)} {code}"
-        if title == code
-        else f"{title} ({code})"
-    )
+    return f"{localize('error').in_language(lang)} {code}" if title == code else f"{title} ({code})"
 
 
 def _describe_state(name: str, lang: Lang) -> str:

@@ -9,7 +9,7 @@ from typing import Final
 from uuid import UUID
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize, translated, untranslated
 from axis.delivery.selection import STATE_ALIASES, SelectedState, Selection
 from axis.delivery.transport.states import DeliveryState
 from axis.directory.scope import build_province_scope, require_province
@@ -33,17 +33,17 @@ from axis.store.packages import find_packages, select_package_kinds, select_pack
 
 #: The parts of a filter, by their keys in a manifest.
 FILTER_LABELS: Final = {
-    "offices": BilingualText(en="office", vi="cơ quan"),
-    "branch": BilingualText(en="office with its subordinates", vi="cơ quan và đơn vị trực thuộc"),
-    "sender": BilingualText(en="sender", vi="nơi gửi"),
-    "address": BilingualText(en="recipient", vi="nơi nhận"),
-    "document": BilingualText(en="document", vi="văn bản"),
-    "system_id": BilingualText(en="system", vi="hệ thống"),
-    "urgency": BilingualText(en="urgency", vi="độ khẩn"),
-    "kind": BilingualText(en="message type", vi="loại thông điệp"),
-    "event": BilingualText(en="event", vi="sự kiện"),
-    "state": BilingualText(en="state", vi="trạng thái"),
-    "log": BilingualText(en="log", vi="sổ"),
+    "offices": localize("office"),
+    "branch": localize("office with its subordinates"),
+    "sender": localize("sender"),
+    "address": localize("recipient"),
+    "document": localize("document"),
+    "system_id": localize("system"),
+    "urgency": localize("urgency"),
+    "kind": localize("message type"),
+    "event": localize("event"),
+    "state": localize("state"),
+    "log": localize("log", context="audit"),
 }
 _TERM_KEYS: Final = {"office": "offices", "states": "state"}
 _SHARED_STATES: Final = (*SelectedState, *STATE_ALIASES)
@@ -185,10 +185,7 @@ def name_filter(choice: ExportFilter, directory: Directory, now: datetime) -> di
 
 def describe_filter(parts: Mapping[str, str]) -> BilingualText:
     """Return the parts of a filter as one line in each language."""
-    labels = [
-        (FILTER_LABELS.get(key, BilingualText(en=key, vi=key)), v) for key, v in parts.items()
-    ]
-    return BilingualText(
-        en="; ".join(f"{label.en}: {value}" for label, value in labels),
-        vi="; ".join(f"{label.vi}: {value}" for label, value in labels),
+    labels = [(FILTER_LABELS.get(key, untranslated(key)), v) for key, v in parts.items()]
+    return translated(
+        lambda lang: "; ".join(f"{label.in_language(lang)}: {value}" for label, value in labels)
     )

@@ -11,7 +11,7 @@ from pathlib import Path
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.durable import create_folder, write_durably
 from axis.formats.spelling import fold_diacritics
 from axis.services.certificates.trust_source import open_trust_folder
@@ -72,9 +72,7 @@ def _describe_trust(link: PathCertificate) -> RightChange:
     named = f"{link.name} (SHA-256 {link.fingerprint.hex()})."
     return RightChange(
         commands=("cert trust", "cert register"),  # it lets registered certificates sign
-        text=BilingualText(
-            vi=f"Tin cậy tổ chức chứng thực: {named}", en=f"A CA is trusted: {named}"
-        ),
+        text=localize("A CA is trusted: {named}", named=named),
         key=link.fingerprint.hex(),
         is_national=True,
     )

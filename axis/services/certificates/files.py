@@ -13,7 +13,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.directory.column_names import OFFICE_COLUMNS
 from axis.errors import AxisError, FaultCategory
 from axis.formats.problems import TableErrorCollector, TableRefusedError
@@ -128,9 +128,7 @@ def _describe_candidate(found: CertificateCandidate) -> RightChange | None:
     named = f"{certificate.subject} → {found.office or '–'}."
     return RightChange(
         commands=("cert register",),
-        text=BilingualText(
-            vi=f"Đăng ký chứng thư số: {named}", en=f"A certificate is registered: {named}"
-        ),
+        text=localize("A certificate is registered: {named}", named=named),
         key=f"{certificate.sha256.hex()} {found.office}",
         is_national=True,
     )

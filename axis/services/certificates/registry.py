@@ -14,7 +14,7 @@ from typing import Any, Literal
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.directory.scope import ProvinceScope
 from axis.directory.snapshot import Directory
 from axis.directory.values import Office
@@ -67,9 +67,7 @@ def register_certificate(
             right = plan_signing_right(connection, certificate, holder, (start, valid_to))
             review_change(connection, right)
         else:
-            text = BilingualText(
-                vi="Chứng thư số {} được đăng ký.", en="The certificate {} is registered."
-            )
+            text = localize("The certificate {} is registered.")
             review_change(connection, _build_right("register", certificate, text, is_national=True))
         is_new = trust.insert_certificate(connection, certificate, at=now)
         if not holder:
@@ -94,10 +92,7 @@ def plan_signing_right(
     if known is not None:
         require_unrevoked(known)
     named, (start, end) = f"{office.name} ({office.code})", period
-    text = BilingualText(
-        vi=f"{named} được ký bằng chứng thư số {{}}.",
-        en=f"{named} may sign with the certificate {{}}.",
-    )
+    text = localize("{named} may sign with the certificate {{}}.", named=named)
     right = _build_right(
         "register",
         certificate,
@@ -202,7 +197,7 @@ def revoke_certificate(
         if scope is not None:
             return sha256, _end_use_in_province(connection, certificate, scope, now)
         offices, systems = list_certificate_users(connection, certificate, now)
-        text = BilingualText(vi="Chứng thư số {} bị thu hồi.", en="The certificate {} is revoked.")
+        text = localize("The certificate {} is revoked.")
         users = {"office_ids": offices, "system_ids": systems}
         review_change(
             connection, _build_right("revoke", certificate, text, is_national=True, **users)
@@ -222,9 +217,9 @@ def _end_use_in_province(
     systems = tuple(key for key in all_systems if key in owned)
     if not (offices or systems):
         raise AxisError("certificate.not-found", digest=certificate.sha256.hex()[:12])
-    text = BilingualText(
-        vi=f"Các cơ quan và hệ thống của {scope.province.name} thôi dùng chứng thư số {{}}.",
-        en=f"The offices and systems of {scope.province.name} stop using the certificate {{}}.",
+    text = localize(
+        "The offices and systems of {name} stop using the certificate {{}}.",
+        name=scope.province.name,
     )
     users = {"office_ids": offices, "system_ids": systems}
     review_change(connection, _build_right("revoke", certificate, text, **users))

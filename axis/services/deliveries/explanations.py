@@ -11,7 +11,7 @@ from datetime import datetime
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.model.status_rules import REFUSED_STATUS
 from axis.delivery.model.values import Delivery
 from axis.delivery.transport.backoff import NotificationHealth
@@ -97,29 +97,21 @@ def explain_delivery(
     return replace(known, text=text, summary=known.text)
 
 
-_FETCHED_TEXT: Final = BilingualText(
-    en="the system {name} has fetched the document but has not confirmed receipt",
-    vi="hệ thống {name} đã tải văn bản về nhưng chưa xác nhận đã nhận",
+_FETCHED_TEXT: Final = localize(
+    "the system {name} has fetched the document but has not confirmed receipt"
 )
-_QUEUE_FAILING_TEXT: Final = BilingualText(
-    en="the queue of system {name} is not accepting notifications (consecutive failures: {times})",
-    vi="không gửi được thông báo đến hàng đợi của hệ thống {name} ({times} lần liên tiếp)",
+_QUEUE_FAILING_TEXT: Final = localize(
+    "the queue of system {name} is not accepting notifications (consecutive failures: {times})"
 )
-_NOTIFIED_TEXT: Final = BilingualText(
-    en="the system {name} has been notified but has not fetched the document",
-    vi="hệ thống {name} đã được thông báo nhưng chưa tải văn bản về",
+_NOTIFIED_TEXT: Final = localize(
+    "the system {name} has been notified but has not fetched the document"
 )
-_IN_MAILBOX_TEXT: Final = BilingualText(
-    en="the document is waiting in the mailbox for the system {name} to fetch it",
-    vi="văn bản đang ở trong hộp thư, chờ hệ thống {name} tải về",
+_IN_MAILBOX_TEXT: Final = localize(
+    "the document is waiting in the mailbox for the system {name} to fetch it"
 )
-_ROUTED_SUMMARY: Final = BilingualText(
-    en="the axis is still notifying the recipient's system",
-    vi="Trục đang gửi thông báo đến hệ thống của nơi nhận",
-)
-_NOTIFYING_TEXT: Final = BilingualText(
-    en="the document has been routed, and the axis is notifying the system {name}",
-    vi="văn bản đã được định tuyến, Trục đang gửi thông báo đến hệ thống {name}",
+_ROUTED_SUMMARY: Final = localize("the axis is still notifying the recipient's system")
+_NOTIFYING_TEXT: Final = localize(
+    "the document has been routed, and the axis is notifying the system {name}"
 )
 
 
@@ -139,32 +131,23 @@ def _select_template(
 
 #: What to do about the national axis's errors, by the number that a refusal's title starts with.
 _NATIONAL_REMEDIES: Final = {
-    "18": BilingualText(
-        en="the national axis does not know a recipient; have it registered there, or cancel the "
-        "delivery and ask the sender for a package without it",
-        vi="Trục quốc gia không có một nơi nhận; đề nghị đăng ký cơ quan đó, hoặc hủy lượt chuyển "
-        "phát và đề nghị nơi gửi gửi gói tin không có cơ quan đó",
+    "18": localize(
+        "the national axis does not know a recipient; have it registered there, or cancel the "
+        "delivery and ask the sender for a package without it"
     ),
-    "19": BilingualText(
-        en="ask the national axis's operator to register the sender for this link, and the link "
-        "sends it again; if the sender has moved back, cancel the delivery",
-        vi="đề nghị Trục quốc gia đăng ký nơi gửi cho liên kết này, sau đó Trục sẽ tự động gửi "
-        "lại; nếu nơi gửi đã quay lại Trục quốc gia, hủy lượt chuyển phát",
+    "19": localize(
+        "ask the national axis's operator to register the sender for this link, and the link sends "
+        "it again; if the sender has moved back, cancel the delivery"
     ),
-    "23": BilingualText(
-        en="ask the national axis's operator to unlock the recipient, and the link sends it again",
-        vi="đề nghị Trục quốc gia mở khóa nơi nhận, sau đó Trục sẽ tự động gửi lại",
+    "23": localize(
+        "ask the national axis's operator to unlock the recipient, and the link sends it again"
     ),
-    "HTTP 413": BilingualText(
-        en="ask the national axis's operator for a higher size limit, or have the sender split "
-        "the attachments",
-        vi="đề nghị Trục quốc gia tăng giới hạn dung lượng, hoặc để nơi gửi tách tệp đính kèm",
+    "HTTP 413": localize(
+        "ask the national axis's operator for a higher size limit, or have the sender split the "
+        "attachments"
     ),
 }
-_LINK_DOWN_TEXT: Final = BilingualText(
-    en="{}; the link has been down since {:%H:%M %d/%m/%Y}",
-    vi="{}; mất kết nối với Trục quốc gia từ {:%H:%M %d/%m/%Y}",
-)
+_LINK_DOWN_TEXT: Final = localize("{}; the link has been down since {:%H:%M %d/%m/%Y}")
 _UNSENT_CAUSES: Final = frozenset(
     {LinkCause.WAITING, LinkCause.SENDING, LinkCause.REFUSED, LinkCause.UNKNOWN}
 )
@@ -196,38 +179,29 @@ def _add_link_details(
 def _explain_peer_refusal(refused: PeerRefusalRecord, name: str, lang: Lang) -> DeliveryExplanation:
     """Explain that a peer has refused a package but may accept it after a correction."""
     reason = f"{refused.title} ({refused.code})"
-    if lang == "vi":
-        return DeliveryExplanation(
-            text=f"trục liên kết {name} chưa tiếp nhận gói tin: {reason}",
-            owner=ResponsibleParty.OPERATOR,
-            cause=PEER_REFUSED_CAUSE,
-            next=f"{refused.hint}; Trục sẽ tự động gửi lại gói tin này",
-        )
+    text = localize(
+        "the peer {name} has not accepted the package: {reason}", name=name, reason=reason
+    )
+    step = localize(
+        "{hint}; the axis will resend the same package automatically", hint=refused.hint
+    )
     return DeliveryExplanation(
-        text=f"the peer {name} has not accepted the package: {reason}",
+        text=text.in_language(lang),
         owner=ResponsibleParty.OPERATOR,
         cause=PEER_REFUSED_CAUSE,
-        next=f"{refused.hint}; the axis will resend the same package automatically",
+        next=step.in_language(lang),
     )
 
 
 def _describe_last_request(called: LastSystemActivity | None, now: datetime, lang: Lang) -> str:
     """Return a clause about a system's last API call, to append to an explanation."""
-    vi = lang == "vi"
     if called is None:
-        return (
-            "; hệ thống này chưa từng kết nối đến Trục"
-            if vi
-            else "; this system has never contacted the axis"
-        )
+        return localize("; this system has never contacted the axis").in_language(lang)
     at = called.at.astimezone(VIETNAM_TIMEZONE)
     clock = (
         f"{at:%H:%M}"
         if at.date() == now.astimezone(VIETNAM_TIMEZONE).date()
         else f"{at:%H:%M %d/%m/%Y}"
     )
-    return (
-        f"; hệ thống kết nối đến Trục lần cuối lúc {clock}"
-        if vi
-        else f"; this system last contacted the axis at {clock}"
-    )
+    text = localize("; this system last contacted the axis at {clock}", clock=clock)
+    return text.in_language(lang)

@@ -15,7 +15,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis.addresses import has_credentials, redact_address, redact_passwords
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.delivery.national.records import CLOSED_HELD_STATES, HeldState
 from axis.delivery.transport.causes import VXP_LINK_DOOR
 from axis.directory.reach import LastSystemActivity
@@ -62,10 +62,7 @@ _LIST_COMMANDS: Final = (
     *("office import", "office move", "office recode", "office rename"),
     *("group set", "system dossiers grant"),
 )
-_PRIVATE_CA: Final = BilingualText(
-    vi="Một CA riêng được tin cậy để xác thực máy chủ của {}.",
-    en="A private CA is trusted to identify the server of {}.",
-)
+_PRIVATE_CA: Final = localize("A private CA is trusted to identify the server of {}.")
 
 
 def add_peer(
@@ -141,9 +138,8 @@ def _describe_link(directory: Directory, peer: PeerRecord, is_weak: bool) -> Ite
     link, url = peer.system_id, peer.url
     yield RightChange(
         commands=("peer add", "system set", "system assign", *("cert register",) * is_weak),
-        text=BilingualText(
-            vi=f"Văn bản cho các cơ quan của {link} được gửi tới {url}.",
-            en=f"The documents for the offices of {link} are sent to {url}.",
+        text=localize(
+            "The documents for the offices of {link} are sent to {url}.", link=link, url=url
         ),
         key=repr((link, url, peer.token_file, peer.ca_file, peer.vxp_system_id)),
         system_ids=(link,),
@@ -154,11 +150,11 @@ def _describe_link(directory: Directory, peer: PeerRecord, is_weak: bool) -> Ite
         named = f"{len(free)} ({', '.join(codes[:20])}{', …' * (len(free) > 20)})" if free else 0
         yield RightChange(
             commands=_LIST_COMMANDS,
-            text=BilingualText(
-                vi=f"{link} được thêm, cập nhật và phục vụ các cơ quan ngoài theo danh mục của nó. "
-                f"Số cơ quan chưa có hệ thống mà liên kết này được tiếp nhận: {named}.",
-                en=f"{link} may add, update and serve the outside offices in its office list. "
-                f"Offices without a system that it may take over: {named}.",
+            text=localize(
+                "{link} may add, update and serve the outside offices in its office list. Offices "
+                "without a system that it may take over: {named}.",
+                link=link,
+                named=named,
             ),
             office_ids=tuple(record.office_id for record in free),
         )

@@ -10,7 +10,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.delivery.national.records import HeldState
 from axis.directory.codes import list_code_spellings
 from axis.directory.inheritance import find_inherited_offices
@@ -32,72 +32,43 @@ from axis.trust.registry import SignaturePolicy
 __all__ = ["OfficeMove", "move_offices", "preview_office_move"]
 
 _TEXTS: Final = {
-    "summary": BilingualText(
-        en="Offices that move to {system}: {count}. Nobody has to wait or to empty a mailbox. Ask "
-        "VDXP’s operator, preferably after the move, to register the listed codes for {owner}.",
-        vi="Số cơ quan chuyển sang {system}: {count}. Không cần chờ hay nhận hết văn bản. Hãy đề "
-        "nghị VDXP đăng ký các mã trong danh sách cho {owner}, tốt nhất là sau khi chuyển.",
+    "summary": localize(
+        "Offices that move to {system}: {count}. Nobody has to wait or to empty a mailbox. Ask "
+        "VDXP’s operator, preferably after the move, to register the listed codes for {owner}."
     ),
-    "nothing": BilingualText(en="No office moves.", vi="Không có cơ quan nào được chuyển."),
-    "ours": BilingualText(en="the system ID {}", vi="mã hệ thống {}"),
-    "theirs": BilingualText(en="each office’s own system", vi="hệ thống riêng của từng cơ quan"),
-    "waiting": BilingualText(
-        en="Packages that wait for the link, and will go to the local mailbox",
-        vi="Gói tin đang chờ gửi qua liên kết, sẽ vào hộp thư tại trục này",
+    "nothing": localize("No office moves."),
+    "ours": localize("the system ID {}"),
+    "theirs": localize("each office’s own system"),
+    "waiting": localize("Packages that wait for the link, and will go to the local mailbox"),
+    "handed_over": localize(
+        "Packages at VDXP, which arrive here unless the former system fetches them first"
     ),
-    "handed_over": BilingualText(
-        en="Packages at VDXP, which arrive here unless the former system fetches them first",
-        vi="Gói tin đang ở VDXP, sẽ được giao tại đây nếu hệ thống cũ chưa tải",
+    "held": localize("Held incoming packages, which will be delivered at once"),
+    "requests": localize("Open recalls and updates, which can be answered here"),
+    "unfetched_local": localize(
+        "Unfetched local packages, which will go through the link (VDXP refuses those that name a "
+        "local group, or whose sender it has registered elsewhere)"
     ),
-    "held": BilingualText(
-        en="Held incoming packages, which will be delivered at once",
-        vi="Gói tin đến đang tạm giữ, sẽ được giao ngay",
+    "unfetched_national": localize("Unfetched packages from VDXP, which will be handed back to it"),
+    "parked": localize("Parked packages, which stay here until they are released"),
+    "fetched": localize("Fetched but unconfirmed packages, which stay with the local system"),
+    "outgoing": localize(
+        "Outgoing packages, which must be sent again if the registration changes first"
     ),
-    "requests": BilingualText(
-        en="Open recalls and updates, which can be answered here",
-        vi="Yêu cầu thu hồi, cập nhật chưa có phản hồi, có thể trả lời tại đây",
+    "unchanged": localize(
+        "These offices already use {system}, so nothing changes for them: {codes}."
     ),
-    "unfetched_local": BilingualText(
-        en="Unfetched local packages, which will go through the link (VDXP refuses those that name "
-        "a local group, or whose sender it has registered elsewhere)",
-        vi="Gói tin trong tỉnh chưa tải, sẽ được gửi qua liên kết (VDXP từ chối gói tin gửi theo "
-        "nhóm của tỉnh hoặc có nơi gửi đã đăng ký cho hệ thống khác)",
+    "skipped": localize(
+        "Offices of another system are skipped. Assign them to the new system instead: {codes}."
     ),
-    "unfetched_national": BilingualText(
-        en="Unfetched packages from VDXP, which will be handed back to it",
-        vi="Gói tin chưa tải đến từ VDXP, sẽ được trả lại VDXP",
+    "not_ready": localize(
+        "{system} is suspended or not connected, so it receives nothing until that is changed."
     ),
-    "parked": BilingualText(
-        en="Parked packages, which stay here until they are released",
-        vi="Gói tin đang tạm dừng, ở lại Trục cho đến khi được cho gửi tiếp",
+    "no_certificate": localize(
+        "{system} must sign, so these offices need a certificate before they can send: {codes}."
     ),
-    "fetched": BilingualText(
-        en="Fetched but unconfirmed packages, which stay with the local system",
-        vi="Gói tin đã tải nhưng chưa xác nhận, vẫn thuộc hệ thống tại trục này",
-    ),
-    "outgoing": BilingualText(
-        en="Outgoing packages, which must be sent again if the registration changes first",
-        vi="Gói tin đi còn chờ liên kết, phải gửi lại nếu VDXP đổi đăng ký trước",
-    ),
-    "unchanged": BilingualText(
-        en="These offices already use {system}, so nothing changes for them: {codes}.",
-        vi="Các cơ quan sau đã dùng {system} nên không có gì thay đổi: {codes}.",
-    ),
-    "skipped": BilingualText(
-        en="Offices of another system are skipped. Assign them to the new system instead: {codes}.",
-        vi="Bỏ qua các cơ quan của hệ thống khác. Hãy gán trực tiếp cho hệ thống mới: {codes}.",
-    ),
-    "not_ready": BilingualText(
-        en="{system} is suspended or not connected, so it receives nothing until that is changed.",
-        vi="{system} đang tạm ngừng hoặc chưa kết nối nên chưa nhận được văn bản.",
-    ),
-    "no_certificate": BilingualText(
-        en="{system} must sign, so these offices need a certificate before they can send: {codes}.",
-        vi="{system} phải ký gói tin nên các cơ quan sau cần chứng thư số mới gửi được: {codes}.",
-    ),
-    "not_listed": BilingualText(
-        en="VDXP’s last office list lacks these offices. Ask its operator to add them: {codes}.",
-        vi="Danh mục gần nhất của VDXP thiếu các cơ quan sau, hãy đề nghị bổ sung: {codes}.",
+    "not_listed": localize(
+        "VDXP’s last office list lacks these offices. Ask its operator to add them: {codes}."
     ),
 }
 _GROUPS_HERE: Final = ("waiting", "handed_over", "held", "requests")

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import localize, untranslated
 from axis.errors import Lang
 from axis.services.ledger.gaps import list_gaps
 from axis.services.recovery.revocations import (
@@ -25,64 +25,51 @@ from axis.store.engine import open_read_connection
 from axis.store.grants import GRANT_KINDS, format_key, select_grants
 
 _NAMES_SHOWN: Final = 10
-#: Kind → its English and Vietnamese label, and the command that ends it. A kind without a command
-#: is listed only after it has ended, because another kind covers it.
-KIND_TEXTS: Final = {
-    "role": ("roles", "quyền quản trị", "axis admin remove"),
-    "departure": ("people who left", "người đã thôi nhiệm vụ", ""),
-    "account": ("console accounts", "tài khoản", "axis console account remove"),
-    "password": ("passwords", "mật khẩu", "axis console account reset"),
-    "openid": ("OpenID sign-ins", "quyền đăng nhập bằng OpenID", ""),
-    "request": ("requests", "yêu cầu phê duyệt", ""),
-    "token": ("tokens", "mã truy cập", "axis system token revoke"),
-    "secret": ("shared secrets", "khóa bí mật dùng chung", "axis system secret revoke"),
+#: Kind → its label, and the command that ends it. A kind without a command is listed only after
+#: it has ended, because another kind covers it.
+_KINDS: Final = {
+    "role": (localize("roles", context="credential"), "axis admin remove"),
+    "departure": (localize("people who left"), ""),
+    "account": (localize("console accounts"), "axis console account remove"),
+    "password": (localize("passwords"), "axis console account reset"),
+    "openid": (localize("OpenID sign-ins"), ""),
+    "request": (localize("requests"), ""),
+    "token": (localize("tokens"), "axis system token revoke"),
+    "secret": (localize("shared secrets"), "axis system secret revoke"),
     "client-certificate": (
-        "client certificates",
-        "chứng thư số kết nối",
+        localize("client certificates"),
         "axis system certificate release",
     ),
-    "certificate": ("certificates", "chứng thư số", "axis cert revoke"),
-    "signing-right": ("rights to sign for an office", "quyền ký của cơ quan", ""),
-    "signature-policy": ("signature exceptions", "ngoại lệ về chữ ký", "axis policy signing"),
-    "enrollment": ("enrollment codes", "mã đăng ký kết nối", "axis enrollment reject"),
-    "system": ("systems and links", "hệ thống và liên kết", "axis system set --state suspended"),
-    "webhook": ("webhooks", "webhook", "axis system webhook remove"),
-    "dossiers": ("dossier grants", "quyền đồng bộ hồ sơ", "axis system dossiers revoke"),
-    "anchor": ("trust anchors", "chứng thư số gốc", "rm"),
-    "record": ("records of revocations", "bản ghi thu hồi", ""),
+    "certificate": (localize("certificates"), "axis cert revoke"),
+    "signing-right": (localize("rights to sign for an office"), ""),
+    "signature-policy": (localize("signature exceptions"), "axis policy signing"),
+    "enrollment": (localize("enrollment codes"), "axis enrollment reject"),
+    "system": (localize("systems and links"), "axis system set --state suspended"),
+    "webhook": (localize("webhooks"), "axis system webhook remove"),
+    "dossiers": (localize("dossier grants"), "axis system dossiers revoke"),
+    "anchor": (localize("trust anchors"), "rm"),
+    "record": (localize("records of revocations"), ""),
 }
-_VIETNAMESE_STATES: Final = {
-    "revoked": "đã thu hồi",
-    "appointed": "mới được cấp",
-    "damaged": "bị hỏng",
-    "valid": "còn hiệu lực",
+#: Kept for programs written against 1.2.0.
+KIND_TEXTS: Final = {kind: (text.en, text.vi, command) for kind, (text, command) in _KINDS.items()}
+_STATES: Final = {
+    "revoked": localize("revoked"),
+    "appointed": localize("appointed"),
+    "damaged": localize("damaged"),
+    "valid": localize("valid", context="credential"),
 }
 _TEXTS: Final = {
-    "revoked": BilingualText(
-        en="Revoked again, {label} ({count}): {names}.",
-        vi="Đã thu hồi lại, {label} ({count}): {names}.",
+    "revoked": localize("Revoked again, {label} ({count}): {names}."),
+    "appointed": localize(
+        "No administrator was left on the server, so root has received that role. In the shell of "
+        "`sudo su -`, appoint the present administrators with `axis admin add`."
     ),
-    "appointed": BilingualText(
-        en="No administrator was left on the server, so root has received that role. In the shell "
-        "of `sudo su -`, appoint the present administrators with `axis admin add`.",
-        vi="Máy chủ không còn quản trị viên nào nên root đã được cấp quyền này. Hãy chạy `sudo su "
-        "-` rồi cấp quyền cho các quản trị viên hiện tại bằng `axis admin add`.",
+    "damaged": localize("These records of revocations are damaged ({count}): {names}."),
+    "unknown": localize(
+        "Access that was ended without a surviving record is valid again (last record: {time}). "
+        "Check the full list with `axis recovery status --credentials` before you resume."
     ),
-    "damaged": BilingualText(
-        en="These records of revocations are damaged ({count}): {names}.",
-        vi="Các bản ghi thu hồi sau bị hỏng ({count}): {names}.",
-    ),
-    "unknown": BilingualText(
-        en="Access that was ended without a surviving record is valid again (last record: {time}). "
-        "Check the full list with `axis recovery status --credentials` before you resume.",
-        vi="Quyền truy cập đã thu hồi mà không còn bản ghi sẽ có hiệu lực trở lại (bản ghi cuối: "
-        "{time}). Trước khi cho trục hoạt động lại, hãy rà soát danh sách đầy đủ bằng "
-        "`axis recovery status --credentials`.",
-    ),
-    "valid": BilingualText(
-        en="Valid {label} ({count}): {names}. To end one, use `{command}`.",
-        vi="Còn hiệu lực, {label} ({count}): {names}. Thu hồi bằng `{command}`.",
-    ),
+    "valid": localize("Valid {label} ({count}): {names}. To end one, use `{command}`."),
 }
 
 
@@ -96,8 +83,8 @@ class ReviewedCredential(NamedTuple):
 
     def describe(self, lang: Lang) -> tuple[str, str, str, str]:
         """Return the row with labels for its state and its kind."""
-        state = _VIETNAMESE_STATES[self.state] if lang == "vi" else self.state
-        return state, KIND_TEXTS[self.kind][lang == "vi"], self.name, self.command
+        state = _STATES[self.state].in_language(lang)
+        return state, _KINDS[self.kind][0].in_language(lang), self.name, self.command
 
 
 def list_reapplied(engine: sa.Engine, *, with_closed: bool = False) -> list[ReviewedCredential]:
@@ -128,11 +115,11 @@ def review_credentials(
                 if end is None or end > now
             }
             for name, kind in GRANT_KINDS.items()
-            if KIND_TEXTS[name][2]
+            if _KINDS[name][1]
         }
     valid["anchor"] = set(map(str, settings.path(settings.trust.anchors).glob("[!.]*")))
     for kind, names in valid.items():
-        rows += [ReviewedCredential("valid", kind, n, KIND_TEXTS[kind][2]) for n in sorted(names)]
+        rows += [ReviewedCredential("valid", kind, n, _KINDS[kind][1]) for n in sorted(names)]
     return rows
 
 
@@ -152,10 +139,10 @@ def summarize_credentials(
     time = f"{get_entry_time(last).astimezone(VIETNAM_TIMEZONE):%Y-%m-%d %H:%M}" if last else "–"
     lines = []
     for (state, kind), names in groups.items():
-        en, vi, command = KIND_TEXTS.get(kind, ("", "", ""))
+        label, command = _KINDS.get(kind, (untranslated(""), ""))
         shown = ", ".join(sorted(names)[:_NAMES_SHOWN]) + (
             ", …" if len(names) > _NAMES_SHOWN else ""
         )
-        facts = {"label": vi if lang == "vi" else en, "count": len(names), "names": shown}
+        facts = {"label": label.in_language(lang), "count": len(names), "names": shown}
         lines.append(_TEXTS[state].in_language(lang).format(**facts, command=command, time=time))
     return lines

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.formats.writing import write_csv
 from axis.services.reports.columns import DELIVERY_TIME_COLUMNS, ReportColumn
 from axis.services.reports.periods import PeriodKind
@@ -14,43 +14,43 @@ from axis.services.reports.sheets import ReportCell, ReportRow, ReportSheet
 
 #: Programs find columns by their heading, so these keep the headings of the first release.
 _LABEL_HEADINGS: Final = {
-    "code": BilingualText(vi="Mã", en="Code"),
-    "province": BilingualText(vi="Tỉnh", en="Province"),
-    "type": BilingualText(vi="Loại", en="Type"),
+    "code": localize("Code", context="CSV heading"),
+    "province": localize("Province", context="CSV heading"),
+    "type": localize("Type"),
 }
 _PERIOD_HEADINGS: Final = {
-    "documents": BilingualText(vi="Văn bản gửi", en="Documents"),
-    "sent_in_time": BilingualText(vi="Gửi đúng hạn", en="Sent in time"),
-    "strong": BilingualText(vi="Ký số mạnh", en="Strong"),
-    "weak": BilingualText(vi="Ký số yếu", en="Weak"),
-    "unsigned": BilingualText(vi="Không ký", en="Unsigned"),
-    "sends": BilingualText(vi="Lượt gửi", en="Deliveries sent"),
-    "came": BilingualText(vi="Lượt đến", en="Came"),
-    "in_time": BilingualText(vi="Nhận đúng hạn", en="Taken in time"),
-    "late": BilingualText(vi="Nhận muộn", en="Taken late"),
-    "not_taken": BilingualText(vi="Quá hạn chưa nhận", en="Not taken"),
-    "refused": BilingualText(vi="Hệ thống từ chối", en="Refused"),
-    "lapsed": BilingualText(vi="Hết thời hạn lưu", en="Lapsed"),
-    "redirected": BilingualText(vi="Chuyển nơi khác", en="Redirected"),
-    "asked": BilingualText(vi="Có hạn trong kỳ", en="Asked"),
-    "answered_in_time": BilingualText(vi="Trả lời đúng hạn", en="In time"),
-    "answered_late": BilingualText(vi="Trả lời muộn", en="Late"),
-    "awaited": BilingualText(vi="Chưa đến hạn", en="Not due yet"),
-    "pdf_unsigned": BilingualText(vi="Chưa ký số", en="Unsigned"),
+    "documents": localize("Documents", context="CSV heading"),
+    "sent_in_time": localize("Sent in time"),
+    "strong": localize("Strong"),
+    "weak": localize("Weak"),
+    "unsigned": localize("Unsigned", context="CSV heading"),
+    "sends": localize("Deliveries sent"),
+    "came": localize("Came"),
+    "in_time": localize("Taken in time"),
+    "late": localize("Taken late"),
+    "not_taken": localize("Not taken"),
+    "refused": localize("Refused", context="CSV heading, by a system"),
+    "lapsed": localize("Lapsed"),
+    "redirected": localize("Redirected", context="CSV heading"),
+    "asked": localize("Asked"),
+    "answered_in_time": localize("In time"),
+    "answered_late": localize("Late"),
+    "awaited": localize("Not due yet"),
+    "pdf_unsigned": localize("Unsigned", context="CSV heading, of files"),
 }
 _DAILY_HEADINGS: Final = {
-    "sent": BilingualText(vi="Lượt gửi", en="Sent"),
-    "refused": BilingualText(vi="Trục từ chối", en="Refused"),
-    "arose": BilingualText(vi="Phát sinh", en="Arose"),
-    "delivered": BilingualText(vi="Đã nhận", en="Delivered"),
-    "ended": BilingualText(vi="Kết thúc khác", en="Ended"),
-    "left": BilingualText(vi="Còn lại", en="Left"),
-    "in_time": BilingualText(vi="Đúng hạn", en="In time"),
-    "late": BilingualText(vi="Quá hạn", en="Late"),
-    "awaited": BilingualText(vi="Chưa đến hạn", en="Not due yet"),
-    "overdue": BilingualText(vi="Quá hạn chưa nhận", en="Overdue, not received"),
-    "why": BilingualText(vi="Lý do", en="Why"),
-    "owners": BilingualText(vi="Ai xử lý", en="Owners"),
+    "sent": localize("Sent", context="CSV heading"),
+    "refused": localize("Refused", context="CSV heading, by the axis"),
+    "arose": localize("Arose"),
+    "delivered": localize("Delivered", context="CSV heading"),
+    "ended": localize("Ended"),
+    "left": localize("Left"),
+    "in_time": localize("In time", context="CSV heading"),
+    "late": localize("Late", context="CSV heading"),
+    "awaited": localize("Not due yet"),
+    "overdue": localize("Overdue, not received"),
+    "why": localize("Why"),
+    "owners": localize("Owners"),
 }
 
 
@@ -71,7 +71,7 @@ def _get_heading(sheet: ReportSheet, column: ReportColumn) -> str:
     is_daily = sheet.period.kind is PeriodKind.DAILY
     headings = _LABEL_HEADINGS | (_DAILY_HEADINGS if is_daily else _PERIOD_HEADINGS)
     key = "province" if column.key == "name" and sheet.by is ReportGrouping.PROVINCE else column.key
-    return headings.get(key, BilingualText(vi=column.vi, en=column.en)).in_language(sheet.lang)
+    return headings.get(key, column.heading).in_language(sheet.lang)
 
 
 def _list_cells(sheet: ReportSheet, row: ReportRow) -> list[ReportCell]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.formats.reports.document import (
     Block,
     DataSheet,
@@ -48,22 +48,20 @@ _DAILY_KEY_FIGURES: Final = ("arose", "delivered", "left", "refused", "overdue")
 _PERIOD_KEY_FIGURES: Final = (
     *("documents", "came", "in_time", "receipt_share", "unanswered", "not_taken"),
 )
-_NO_TIME_NOTE: Final = BilingualText(
-    vi="Dấu gạch ngang (–): không đủ số lượt đã nhận để tính.",
-    en="A dash (–) means that too few deliveries were confirmed to calculate the time.",
+_NO_TIME_NOTE: Final = localize(
+    "A dash (–) means that too few deliveries were confirmed to calculate the time."
 )
-_NOT_COUNTED_NOTE: Final = BilingualText(
-    vi="Không thống kê: số liệu của kỳ này được chốt trước khi Trục bổ sung chỉ tiêu này.",
-    en="Not counted: this period was closed before the axis measured this figure.",
+_NOT_COUNTED_NOTE: Final = localize(
+    "Not counted: this period was closed before the axis measured this figure."
 )
 #: Columns with text, which is printed below the row.
 _TEXT_COLUMNS: Final = ("why", "owners")
 #: The key and the heading of the label that names a row, for each kind of grouping.
 _NAME_COLUMNS: Final = {
-    ReportGrouping.OFFICE: ("name", BilingualText(vi="Cơ quan", en="Office")),
+    ReportGrouping.OFFICE: ("name", localize("Office")),
     ReportGrouping.PROVINCE: ("name", PROVINCE_HEADING),
-    ReportGrouping.LEVEL: ("level", BilingualText(vi="Cấp", en="Level")),
-    ReportGrouping.TYPE: ("type", BilingualText(vi="Loại thông điệp", en="Type")),
+    ReportGrouping.LEVEL: ("level", localize("Level")),
+    ReportGrouping.TYPE: ("type", localize("Type", context="report column")),
 }
 
 
@@ -91,16 +89,11 @@ def _format_subject(sheet: ReportSheet) -> str:
     first = sheet.period.first
     year, week, _ = first.isocalendar()
     period = {
-        PeriodKind.DAILY: BilingualText(vi=f"ngày {first:%d/%m/%Y}", en=f"on {first:%d/%m/%Y}"),
-        PeriodKind.WEEKLY: BilingualText(
-            vi=f"tuần {week} năm {year}", en=f"in week {week} of {year}"
-        ),
-        PeriodKind.MONTHLY: BilingualText(vi=f"tháng {first:%m/%Y}", en=f"in {first:%m/%Y}"),
+        PeriodKind.DAILY: localize("on {first:%d/%m/%Y}", first=first),
+        PeriodKind.WEEKLY: localize("in week {week} of {year}", week=week, year=year),
+        PeriodKind.MONTHLY: localize("in {first:%m/%Y}", first=first),
     }[sheet.period.kind]
-    texts = BilingualText(
-        vi=f"Tình hình gửi, nhận văn bản điện tử {period.vi}",
-        en=f"Electronic documents sent and received {period.en}",
-    )
+    texts = localize("Electronic documents sent and received {period}", period=period)
     return texts.in_language(sheet.lang)
 
 
@@ -110,9 +103,7 @@ def _build_key_figures(sheet: ReportSheet, keys: Sequence[str]) -> Section:
     overdue = [(row.values.get(keys[-1]), row.labels["name"]) for row in sheet.provinces]
     count, name = max((pair for pair in overdue if pair[0]), default=(0, ""))
     if count and len(overdue) > 1:
-        heading = BilingualText(
-            vi="Nơi quá hạn nhiều nhất", en="Most overdue deliveries"
-        ).in_language(sheet.lang)
+        heading = localize("Most overdue deliveries").in_language(sheet.lang)
         figures.append((heading, f"{name} ({format_value(count, sheet.lang)})"))
     return build_key_figures(figures, sheet.lang)
 
@@ -141,9 +132,7 @@ def _build_period_details(sheet: ReportSheet) -> list[Section]:
     sections = []
     for part in sheet.parts:
         rows = [row for row in sheet.rows if _has_figures(row, part.columns)]
-        blocks: list[Block] = [
-            Paragraph(BilingualText(vi="Không phát sinh.", en="None.").in_language(sheet.lang))
-        ]
+        blocks: list[Block] = [Paragraph(localize("None.").in_language(sheet.lang))]
         if part is RECEIPT_COLUMNS and sheet.total.values["receipt_due"] is None:
             blocks = [Paragraph(_NOT_COUNTED_NOTE.in_language(sheet.lang))]
         elif rows:
@@ -161,16 +150,14 @@ def _build_daily_details(sheet: ReportSheet) -> list[Section]:
     by_type = _build_table(sheet, ReportGrouping.TYPE, sheet.types, sheet.total, columns)
     sections = [
         Section(
-            title=BilingualText(
-                vi="Tổng hợp theo loại thông điệp", en="Summary by type"
-            ).in_language(sheet.lang),
+            title=localize("Summary by type").in_language(sheet.lang),
             blocks=[by_type, *_explain_columns(sheet, columns)],
             is_detail=True,
         )
     ]
     for total in sheet.types if sheet.by is not ReportGrouping.TYPE else ():
         rows = [row for row in sheet.rows if row.facts["type"] == total.facts["type"]]
-        details = BilingualText(vi="Chi tiết", en="Details").in_language(sheet.lang)
+        details = localize("Details").in_language(sheet.lang)
         title = f"{details}: {total.labels['type']}"
         table = _build_table(sheet, sheet.by, rows, total, columns)
         sections.append(Section(title=title, blocks=[table], is_detail=True))
@@ -246,14 +233,14 @@ def _explain_columns(sheet: ReportSheet, columns: Sequence[ReportColumn]) -> lis
 def _build_data_sheets(sheet: ReportSheet) -> list[DataSheet]:
     """Return a sheet with all rows and columns, and a sheet that explains the columns."""
     lang = sheet.lang
-    seconds = BilingualText(vi=" (giây)", en=" (seconds)").in_language(lang)
+    seconds = localize(" (seconds)").in_language(lang)
     headings = [
         column.title(lang) + (seconds if column in DELIVERY_TIME_COLUMNS.columns else "")
         for column in (*sheet.labels, *sheet.columns)
     ]
     return [
         DataSheet(
-            name=BilingualText(vi="Số liệu", en="Figures").in_language(lang),
+            name=localize("Figures").in_language(lang),
             headings=headings,
             rows=[sheet.list_cells(row) for row in (*sheet.rows, sheet.total)],
             fixed=min(2, len(sheet.labels)),
@@ -261,8 +248,8 @@ def _build_data_sheets(sheet: ReportSheet) -> list[DataSheet]:
             problem_columns=find_problem_columns((*sheet.labels, *sheet.columns)),
         ),
         DataSheet(
-            name=BilingualText(vi="Giải thích", en="Columns").in_language(lang),
-            headings=["Cột", "Ý nghĩa"] if lang == "vi" else ["Column", "Meaning"],
+            name=localize("Columns").in_language(lang),
+            headings=[localize("Column").in_language(lang), localize("Meaning").in_language(lang)],
             rows=[(column.title(lang), column.about(lang)) for column in sheet.columns],
         ),
     ]

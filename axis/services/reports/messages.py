@@ -7,7 +7,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from axis.bilingual import BilingualText, untranslated
+from axis.bilingual import localize, untranslated
 from axis.delivery.transport.causes import DELIVERY_CAUSES
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.store.assignments import OfficeAssignment
@@ -25,14 +25,8 @@ class AnswerStatus(StrEnum):
 
 #: Causes for messages in progress that are neither held nor parked.
 _WAITING_CAUSE_TEXTS: Final = {
-    "routed": BilingualText(
-        en="the recipient's system has not fetched the message",
-        vi="hệ thống của nơi nhận chưa tải về",
-    ),
-    "fetched": BilingualText(
-        en="the recipient's system has not confirmed receipt",
-        vi="hệ thống của nơi nhận chưa xác nhận đã nhận",
-    ),
+    "routed": localize("the recipient's system has not fetched the message"),
+    "fetched": localize("the recipient's system has not confirmed receipt"),
 }
 
 
@@ -45,7 +39,7 @@ def build_open_message_row(
         refusal = Refusal(code=message.cause or "", fault=FaultCategory.INPUT, facts=message.facts)
         why, owner = refusal.text(lang), "sender"
     elif cause is not None:
-        why, owner = (cause.vi if lang == "vi" else cause.en), cause.owner.value
+        why, owner = cause.get_text(lang), cause.owner.value
     else:
         why, owner = (
             _WAITING_CAUSE_TEXTS.get(message.state, untranslated(message.state)).in_language(lang),

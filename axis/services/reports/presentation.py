@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import VietnameseFirstText, localize
 from axis.directory.values import OfficeLevel
 from axis.errors import Lang
 from axis.formats.reports.document import (
@@ -23,10 +23,8 @@ from axis.services.reports.columns import LEVEL_NAMES
 from axis.services.reports.scope import ReportScope
 from axis.settings import Settings
 
-PROVINCE_SUMMARY_TITLE: Final = VietnameseFirstText(
-    vi="Tổng hợp theo tỉnh, thành phố", en="Summary by province"
-)
-PROVINCE_HEADING: Final = VietnameseFirstText(vi="Tỉnh, thành phố", en="Province")
+PROVINCE_SUMMARY_TITLE: Final = VietnameseFirstText.from_text(localize("Summary by province"))
+PROVINCE_HEADING: Final = VietnameseFirstText.from_text(localize("Province"))
 _MAX_BARS: Final = 10
 
 
@@ -44,19 +42,17 @@ def describe_scope(scope: ReportScope, lang: Lang) -> list[str]:
     """Return the line that says which offices a report covers, or no line if it covers all."""
     if scope.place is not None:
         name = f"{scope.place.name} ({scope.place.code})"
-        both = BilingualText(
-            vi=f"{name} và các cơ quan trực thuộc", en=f"{name} and its subordinate offices"
-        )
+        both = localize("{name} and its subordinate offices", name=name)
         text = name if scope.office_id else both.in_language(lang)
     elif scope.level:
         text = LEVEL_NAMES[scope.level].in_language(lang)
     elif scope.name:
         text = scope.name
     elif scope.office_ids is not None:
-        text = BilingualText(vi="các cơ quan được chọn", en="selected offices").in_language(lang)
+        text = localize("selected offices").in_language(lang)
     else:
         return []
-    return [f"{BilingualText(vi='Phạm vi', en='Scope').in_language(lang)}: {text}"]
+    return [f"{localize('Scope').in_language(lang)}: {text}"]
 
 
 def name_province_group(places: Sequence[OfficeSnapshot], lang: Lang) -> str:
@@ -64,16 +60,14 @@ def name_province_group(places: Sequence[OfficeSnapshot], lang: Lang) -> str:
     if places[0].province_id:
         return places[0].province_name
     if all(place.level == OfficeLevel.CENTRAL for place in places):
-        return BilingualText(vi="Cơ quan trung ương", en="Central offices").in_language(lang)
-    return BilingualText(
-        vi="Cơ quan trung ương và cơ quan khác", en="Central and other offices"
-    ).in_language(lang)
+        return localize("Central offices").in_language(lang)
+    return localize("Central and other offices").in_language(lang)
 
 
 def build_key_figures(figures: Iterable[tuple[str, TableValue]], lang: Lang) -> Section:
     """Return the section that opens a report, with one line for each figure that has a value."""
     lines = [f"{name}: {format_value(value, lang)}" for name, value in figures if value is not None]
-    title = BilingualText(vi="Số liệu chính", en="Key figures").in_language(lang)
+    title = localize("Key figures").in_language(lang)
     return Section(title=title, blocks=[Paragraph(line) for line in lines])
 
 
@@ -82,5 +76,5 @@ def build_bar_chart(title: str, bars: Iterable[tuple[str, int]], lang: Lang) -> 
     shown = [(capitalize_first(label), number) for label, number in bars]
     if len(shown) > _MAX_BARS:
         rest = sum(number for _, number in shown[_MAX_BARS - 1 :])
-        shown[_MAX_BARS - 1 :] = [(BilingualText(vi="Khác", en="Other").in_language(lang), rest)]
+        shown[_MAX_BARS - 1 :] = [(localize("Other").in_language(lang), rest)]
     return [BarChart(title=title, bars=shown)] if shown else []

@@ -8,6 +8,7 @@ from datetime import datetime, time, timedelta
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import parse_language
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
 from axis.errors import Lang
@@ -122,7 +123,7 @@ def parse_schedule_entry(said: ScheduledReport) -> ReportScheduleEntry:
         forms=tuple(ReportFormat(form) for form in dict.fromkeys(said.formats)),
         folder=said.folder,
         at=at.replace(tzinfo=None) if at else None,
-        lang="vi" if said.lang == "vi" else "en",
+        lang=parse_language(said.lang),
         office=said.office,
         province=said.province,
         level=said.level,

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.transport.lanes import PriorityLane
 from axis.errors import Lang
 from axis.formats.reports.document import format_value
@@ -47,9 +47,9 @@ from axis.services.reports.wording import (
 
 ReportCell = str | int | float | None
 
-_TOTAL_LABEL: Final = BilingualText(vi="Tổng cộng", en="Total")
+_TOTAL_LABEL: Final = localize("Total")
 #: Texts for offices without a province, in both languages.
-_NO_PROVINCE_LABEL: Final = BilingualText(vi="Trung ương", en="Central")
+_NO_PROVINCE_LABEL: Final = localize("Central")
 _DURATION_COLUMNS: Final = frozenset(column.key for column in DELIVERY_TIME_COLUMNS.columns)
 
 
@@ -143,11 +143,7 @@ def build_period_sheet(
         for column in RECEIVED_COLUMNS.columns[2:]  # skip the total and its urgent subset
         if isinstance(count := total[column.key], int) and count
     ]
-    title = (
-        "Lượt văn bản đến theo kết quả chuyển phát"
-        if lang == "vi"
-        else "Incoming deliveries by outcome"
-    )
+    title = localize("Incoming deliveries by outcome").in_language(lang)
     provinces = _sum_provinces(
         report.lines,
         scope,
@@ -205,9 +201,7 @@ def build_daily_sheet(
     under = sheet.under if by is ReportGrouping.TYPE else [*sheet.under, *sorted(sums)]
     causes = sorted(total.why.items(), key=lambda item: (-item[1], item[0]))
     chart = ReportChart(
-        title="Văn bản chưa hoàn thành theo nguyên nhân"
-        if lang == "vi"
-        else "Outstanding items by cause",
+        title=localize("Outstanding items by cause").in_language(lang),
         bars=[(describe_open_cause(name, lang), count) for name, count in causes],
     )
     types = [
@@ -281,16 +275,17 @@ def format_report_duration(seconds: float | None, lang: Lang) -> str:
     """Format a duration for display, such as ``2 giờ 05 phút``."""
     if seconds is None:
         return "–"
-    vi = lang == "vi"
+    minutes = round(seconds / 60)
+    days, hours = divmod(minutes // 60, 24)
     if seconds < 60:
-        return f"{seconds:.0f} {'giây' if vi else 's'}"
-    minutes, hours, days = round(seconds / 60), round(seconds / 60) // 60, 0
-    days, hours = divmod(hours, 24)
-    if days:
-        return f"{days} {'ngày' if vi else 'd'} {hours} {'giờ' if vi else 'h'}"
-    if hours:
-        return f"{hours} {'giờ' if vi else 'h'} {minutes % 60:02} {'phút' if vi else 'min'}"
-    return f"{minutes} {'phút' if vi else 'min'}"
+        text = localize("{seconds:.0f} s", seconds=seconds)
+    elif days:
+        text = localize("{days} d {hours} h", days=days, hours=hours)
+    elif hours:
+        text = localize("{hours} h {minutes:02} min", hours=hours, minutes=minutes % 60)
+    else:
+        text = localize("{minutes} min", minutes=minutes)
+    return text.in_language(lang)
 
 
 def format_cell(column: ReportColumn, value: ReportCell, lang: Lang) -> str:
@@ -314,10 +309,7 @@ def _build_sheet(
     notes = []
     if not any(row.values.get(key) for row in rows for key in row.values):
         notes.append(
-            BilingualText(
-                vi="Không phát sinh văn bản trong kỳ báo cáo.",
-                en="There were no documents in this reporting period.",
-            ).in_language(lang)
+            localize("There were no documents in this reporting period.").in_language(lang)
         )
     first = (*LABEL_COLUMNS[by.value], MESSAGE_TYPE_COLUMN)[0].key
     as_of_utc = report.as_of.astimezone(UTC).isoformat(timespec="milliseconds")

@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.tasks.derivation import OfficeTask, TaskState
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
@@ -24,31 +24,31 @@ from axis.trust.weaknesses import describe_weakness
 _Headings = Mapping[str, BilingualText]
 
 _OFFICE_COLUMNS: Final[_Headings] = {
-    "office": BilingualText(vi="Mã định danh", en="Office code"),
-    "name": BilingualText(vi="Cơ quan", en="Office"),
+    "office": localize("Office code"),
+    "name": localize("Office"),
 }
 _COUNT_COLUMNS: Final[_Headings] = {
     **_OFFICE_COLUMNS,
-    "province": BilingualText(vi="Tỉnh, thành phố", en="Province"),
-    "tasks": BilingualText(vi="Tổng số nhiệm vụ", en="Tasks"),
+    "province": localize("Province"),
+    "tasks": localize("Tasks", context="task report"),
     **{state.value: TASK_LABELS[state] for state in TaskState},
 }
 _PROBLEM_COLUMNS: Final = (TaskState.OVERDUE, TaskState.COMPLETED_LATE, TaskState.RETURNED)
 _TASK_COLUMNS: Final[_Headings] = {
     **_OFFICE_COLUMNS,
-    "sign": BilingualText(vi="Số, ký hiệu", en="Document number"),
-    "subject": BilingualText(vi="Trích yếu", en="Subject"),
-    "sender": BilingualText(vi="Mã nơi gửi", en="Sender code"),
-    "sender_name": BilingualText(vi="Nơi gửi", en="Sender"),
-    "assigned_at": BilingualText(vi="Thời điểm giao", en="Assigned at"),
-    "due_on": BilingualText(vi="Hạn xử lý", en="Due date"),
-    "state": BilingualText(vi="Trạng thái", en="State"),
-    "progress": BilingualText(vi="Tiến độ", en="Progress"),
-    "completed_at": BilingualText(vi="Thời điểm hoàn thành", en="Completed at"),
-    "document_id": BilingualText(vi="Mã văn bản", en="Document ID"),
-    "package_id": BilingualText(vi="Mã gói tin", en="Package ID"),
-    "reply_package_id": BilingualText(vi="Mã gói tin trả lời", en="Package ID of the reply"),
-    "weak": BilingualText(vi="Chữ ký số yếu", en="Weak signature"),
+    "sign": localize("Document number"),
+    "subject": localize("Subject"),
+    "sender": localize("Sender code"),
+    "sender_name": localize("Sender"),
+    "assigned_at": localize("Assigned at"),
+    "due_on": localize("Due date"),
+    "state": localize("State"),
+    "progress": localize("Progress"),
+    "completed_at": localize("Completed at"),
+    "document_id": localize("Document ID"),
+    "package_id": localize("Package ID"),
+    "reply_package_id": localize("Package ID of the reply"),
+    "weak": localize("Weak signature"),
 }
 
 
@@ -118,13 +118,13 @@ def render_task_table(table: TaskTable, form: str, *, lang: Lang, now: datetime)
         return text.getvalue().encode("utf-8-sig", "replace")
     file, at = io.BytesIO(), f"{now.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
     above = (
-        BilingualText(vi="Tình hình thực hiện nhiệm vụ", en="Task report"),
-        BilingualText(vi=f"Số liệu tính đến {at} (giờ Việt Nam)", en=f"As of {at} (Vietnam time)"),
+        localize("Task report"),
+        localize("As of {at} (Vietnam time)", at=at),
     )
     with create_workbook(file) as book:
         write_sheet(
             book,
-            BilingualText(vi="Nhiệm vụ", en="Tasks").in_language(lang),
+            localize("Tasks").in_language(lang),
             [texts.in_language(lang) for texts in table.headings.values()],
             [[_to_sheet_cell(*item, lang) for item in row.items()] for row in table.rows],
             above=[texts.in_language(lang) for texts in above],

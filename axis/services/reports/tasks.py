@@ -11,7 +11,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import BilingualText, VietnameseFirstText, localize
 from axis.delivery.planning.retries import MAX_CLOCK_SKEW
 from axis.delivery.tasks.derivation import (
     UNFINISHED_TASK_STATES,
@@ -35,19 +35,21 @@ RECENT_TASK_DAYS: Final = 30
 
 #: The Vietnamese and English name of each state and step.
 TASK_LABELS: Final[dict[str, BilingualText]] = {
-    TaskState.OPEN: VietnameseFirstText(vi="Còn trong hạn", en="Open"),
-    TaskState.OVERDUE: VietnameseFirstText(vi="Quá hạn", en="Overdue"),
-    TaskState.COMPLETED: VietnameseFirstText(vi="Hoàn thành đúng hạn", en="Completed on time"),
-    TaskState.COMPLETED_LATE: VietnameseFirstText(vi="Hoàn thành muộn", en="Completed late"),
-    TaskState.RETURNED: VietnameseFirstText(vi="Đã trả lại", en="Returned"),
-    TaskProgress.NOT_RECEIVED: VietnameseFirstText(vi="Chưa nhận văn bản", en="Not received"),
-    TaskProgress.RECEIVED: VietnameseFirstText(vi="Đã nhận văn bản", en="Received"),
-    TaskProgress.ASSIGNED: VietnameseFirstText(vi="Đã phân công", en="Assigned"),
-    TaskProgress.IN_PROGRESS: VietnameseFirstText(vi="Đang xử lý", en="In progress"),
-    TaskProgress.REPORTED_COMPLETE: VietnameseFirstText(
-        vi="Đã báo hoàn thành", en="Reported as completed"
+    TaskState.OPEN: VietnameseFirstText.from_text(localize("Open")),
+    TaskState.OVERDUE: VietnameseFirstText.from_text(localize("Overdue")),
+    TaskState.COMPLETED: VietnameseFirstText.from_text(localize("Completed on time")),
+    TaskState.COMPLETED_LATE: VietnameseFirstText.from_text(localize("Completed late")),
+    TaskState.RETURNED: VietnameseFirstText.from_text(localize("Returned", context="task report")),
+    TaskProgress.NOT_RECEIVED: VietnameseFirstText.from_text(localize("Not received")),
+    TaskProgress.RECEIVED: VietnameseFirstText.from_text(
+        localize("Received", context="task report")
     ),
-    TaskProgress.REPLIED: VietnameseFirstText(vi="Đã có văn bản trả lời", en="Replied"),
+    TaskProgress.ASSIGNED: VietnameseFirstText.from_text(localize("Assigned")),
+    TaskProgress.IN_PROGRESS: VietnameseFirstText.from_text(localize("In progress")),
+    TaskProgress.REPORTED_COMPLETE: VietnameseFirstText.from_text(
+        localize("Reported as completed")
+    ),
+    TaskProgress.REPLIED: VietnameseFirstText.from_text(localize("Replied")),
 }
 
 

@@ -12,7 +12,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.delivery.model.values import Package
 from axis.delivery.selection import Selection
 from axis.delivery.visibility import DocumentScope
@@ -42,9 +42,9 @@ from axis.store.packages import select_packages
 from axis.store.selection import build_package_filter
 from axis.store.tables.delivery import PACKAGE
 
-_SEVERAL: Final = BilingualText(en="{} ({} documents)", vi="{} ({} văn bản)")
-_DATED: Final = BilingualText(en="dated {:%Y-%m-%d}", vi="ban hành ngày {:%d/%m/%Y}")
-_REFUSED: Final = BilingualText(en="refused", vi="bị từ chối")
+_SEVERAL: Final = localize("{} ({} documents)")
+_DATED: Final = localize("dated {:%Y-%m-%d}")
+_REFUSED: Final = localize("refused", context="search")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,7 +9,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.model.values import Package
 from axis.delivery.visibility import DocumentScope
 from axis.directory.codes import list_code_spellings
@@ -31,19 +31,14 @@ from axis.store.refused_claims import (
 _MAX_NAMED_OFFICES: Final = 5
 #: Numbers start again each year, so a much older package is another document.
 _MAX_AGE: Final = timedelta(days=90)
-_CHANGE: Final = BilingualText(
-    en="The axis has refused {number}, which recalls, updates or replaces this document",
-    vi="Trục đã từ chối văn bản {number} có nội dung thu hồi, cập nhật hoặc thay thế văn bản này",
+_CHANGE: Final = localize(
+    "The axis has refused {number}, which recalls, updates or replaces this document"
 )
-_WAITING_CHANGE: Final = BilingualText(
-    en="The axis has not delivered {number} yet, which recalls, updates or replaces this document",
-    vi="Trục chưa chuyển văn bản {number} có nội dung thu hồi, cập nhật hoặc thay thế văn bản này",
+_WAITING_CHANGE: Final = localize(
+    "The axis has not delivered {number} yet, which recalls, updates or replaces this document"
 )
-_NAMESAKE: Final = BilingualText(
-    en="The axis has refused another package with this number",
-    vi="Trục đã từ chối một gói tin khác có cùng số, ký hiệu",
-)
-_MISSED: Final = BilingualText(en="It did not reach {}.", vi="Gói tin đó chưa đến {}.")
+_NAMESAKE: Final = localize("The axis has refused another package with this number")
+_MISSED: Final = localize("It did not reach {}.")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

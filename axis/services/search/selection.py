@@ -16,10 +16,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.selection import (
     STATE_ALIASES,
-    STATE_NAMES_VI,
+    STATE_NAMES,
     URGENCY_PRIORITIES,
     SelectedState,
     Selection,
@@ -63,23 +63,21 @@ MAX_VALUES: Final = 200
 _MAX_NAMED: Final = 5
 #: For each part: its key in the records of operator actions, and its label.
 _PARTS: Final[Mapping[str, tuple[str, BilingualText]]] = {
-    "documents": ("document", BilingualText(en="document", vi="văn bản")),
-    "senders": ("sender", BilingualText(en="sender", vi="nơi gửi")),
-    "recipients": ("address", BilingualText(en="recipient", vi="nơi nhận")),
-    "offices": ("office", BilingualText(en="office", vi="cơ quan")),
-    "branch": ("branch", BilingualText(en="with subordinates", vi="kèm cơ quan trực thuộc")),
-    "systems": ("system_id", BilingualText(en="system", vi="hệ thống")),
-    "since": ("since", BilingualText(en="from", vi="từ")),
-    "until": ("until", BilingualText(en="before", vi="trước")),
-    "states": ("states", BilingualText(en="state", vi="trạng thái")),
-    "causes": ("cause", BilingualText(en="cause", vi="nguyên nhân")),
-    "urgency": ("urgency", BilingualText(en="urgency", vi="độ khẩn")),
+    "documents": ("document", localize("document")),
+    "senders": ("sender", localize("sender")),
+    "recipients": ("address", localize("recipient")),
+    "offices": ("office", localize("office")),
+    "branch": ("branch", localize("with subordinates")),
+    "systems": ("system_id", localize("system")),
+    "since": ("since", localize("from")),
+    "until": ("until", localize("before")),
+    "states": ("states", localize("state")),
+    "causes": ("cause", localize("cause")),
+    "urgency": ("urgency", localize("urgency")),
 }
-_ACCOUNT: Final = BilingualText(en="account", vi="tài khoản")
-_MORE: Final = BilingualText(en="{} and {} more", vi="{} và {} mục khác")
-_WITHOUT: Final = BilingualText(
-    en="{}, without the former offices {}", vi="{}, không gồm các cơ quan tiền nhiệm {}"
-)
+_ACCOUNT: Final = localize("account")
+_MORE: Final = localize("{} and {} more")
+_WITHOUT: Final = localize("{}, without the former offices {}")
 #: The errors of unknown values, with the fact that has the value.
 _UNKNOWN_FACTS: Final = {
     "office.unknown": "code",
@@ -171,11 +169,7 @@ class SelectionResolver:
                 late = DeliveryDeadlines.from_settings(self.settings).compute_thresholds
                 is_timed = SelectedState.OVERDUE in states
                 fields = {"states": frozenset(states), "late": late(self.now) if is_timed else None}
-                return (
-                    fields,
-                    words,
-                    [STATE_NAMES_VI[s] if self.lang == "vi" else s for s in states],
-                )
+                return fields, words, [STATE_NAMES[s].in_language(self.lang) for s in states]
             case "causes":
                 words = _choose(part, texts, SELECTABLE_CAUSES)
                 return {"causes": frozenset(words)}, words, words

@@ -15,7 +15,7 @@ from uuid import UUID, uuid5
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.delivery.model.ids import PACKAGE_ID_NAMESPACE
 from axis.delivery.model.values import Package
 from axis.delivery.national.records import HeldItem, HeldState
@@ -52,23 +52,16 @@ _STATES: Final[Mapping[UnroutedCause, tuple[DocumentProgress, set[SelectedState]
     UnroutedCause.LEFT: (DocumentProgress.NOWHERE, set()),
 }
 _CONTENT_PREFIXES: Final = frozenset({"attachment", "business", "envelope", "schema", "status"})
-_CONTENT_REMEDY: Final = BilingualText(
-    en="give the sender this reason and ask for a corrected package, then run `axis peer refuse`",
-    vi="báo lý do này cho nơi gửi và đề nghị gửi gói tin đã sửa, sau đó chạy `axis peer refuse`",
+_CONTENT_REMEDY: Final = localize(
+    "give the sender this reason and ask for a corrected package, then run `axis peer refuse`"
 )
-_SENDER_REMEDY: Final = BilingualText(
-    en="if the sender uses the national axis directly, run `axis peer move` with `--back`; if it "
-    "uses this axis, ask whether its recipients have the document, then run `axis peer refuse`; "
-    "after a restore, first wait a day for the sender's repair",
-    vi="nếu nơi gửi kết nối trực tiếp với Trục quốc gia, chạy `axis peer move` kèm `--back`; nếu "
-    "nơi gửi dùng Trục này, xác minh nơi nhận đã có văn bản rồi chạy `axis peer refuse`; "
-    "sau khi khôi phục dữ liệu, trước hết hãy chờ một ngày để nơi gửi gửi bù",
+_SENDER_REMEDY: Final = localize(
+    "if the sender uses the national axis directly, run `axis peer move` with `--back`; if it uses "
+    "this axis, ask whether its recipients have the document, then run `axis peer refuse`; after a "
+    "restore, first wait a day for the sender's repair"
 )
-_SIGNATURE_REMEDY: Final = BilingualText(
-    en="allow weak signatures with `axis policy signing {} legacy-unsigned "
-    "--until DATE --why REASON`",
-    vi="cho phép chữ ký yếu bằng `axis policy signing {} legacy-unsigned "
-    "--until DATE --why REASON`",
+_SIGNATURE_REMEDY: Final = localize(
+    "allow weak signatures with `axis policy signing {} legacy-unsigned --until DATE --why REASON`"
 )
 #: The headers that this process has parsed, so that the next page view need not do it again.
 _HEADERS: Final[dict[bytes, tuple[dict[str, Any], tuple[str, ...]]]] = {}

@@ -8,23 +8,24 @@ from datetime import datetime
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText, localize, untranslated
 from axis.delivery.model.values import Package
 from axis.envelope.errors import TypeUnknownError
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.types.rules import BilingualLabel, MessageTypeRules
+from axis.envelope.types.rules import MessageTypeRules
 from axis.errors import Lang
 from axis.store.messages import MessageRecord
 
 #: Default labels, for types that do not define their own.
 DEFAULT_FIELD_LABELS: Final = {
-    "id": BilingualLabel(en="Id", vi="Mã định danh"),
-    "number": BilingualLabel(en="Number", vi="Số, ký hiệu"),
-    "revision": BilingualLabel(en="Revision", vi="Phiên bản"),
-    "subject": BilingualLabel(en="Subject", vi="Trích yếu"),
-    "step": BilingualLabel(en="Step", vi="Bước"),
-    "due": BilingualLabel(en="Due", vi="Hạn xử lý"),
-    "reply_to": BilingualLabel(en="In reply to", vi="Trả lời cho"),
-    "story": BilingualLabel(en="Belongs to", vi="Thuộc vụ việc"),
+    "id": localize("Id"),
+    "number": localize("Number"),
+    "revision": localize("Revision"),
+    "subject": localize("Subject"),
+    "step": localize("Step", context="audit workbook"),
+    "due": localize("Due"),
+    "reply_to": localize("In reply to"),
+    "story": localize("Belongs to"),
 }
 
 
@@ -123,8 +124,8 @@ def _iter_field_values(
     yield "story", ", ".join(f"{get_type_title(kind, types, lang)} {key}" for kind, key in stories)
 
 
-def _get_field_label(rules: MessageTypeRules, key: str) -> BilingualLabel:
-    return rules.labels.get(key) or DEFAULT_FIELD_LABELS.get(key) or BilingualLabel(en=key, vi=key)
+def _get_field_label(rules: MessageTypeRules, key: str) -> BilingualText:
+    return rules.labels.get(key) or DEFAULT_FIELD_LABELS.get(key) or untranslated(key)
 
 
 def _format_local_time(at: datetime) -> str:

@@ -11,7 +11,7 @@ from datetime import datetime
 from itertools import chain
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.delivery.selection import Selection
 from axis.delivery.transport.causes import DeliveryExplanation, ResponsibleParty
 from axis.delivery.transport.progress import DocumentProgress
@@ -35,37 +35,17 @@ from axis.store.documents import find_owner_ids
 from axis.store.engine import read_transaction
 from axis.store.search import SearchQuery
 
-_RECEIVED: Final = BilingualText(
-    en="{count} of {total} recipients have it.", vi="{count}/{total} nơi nhận đã có văn bản."
-)
-_EARLIER: Final = BilingualText(
-    en="Recipients that have only an earlier version: {earlier}.",
-    vi="Số nơi nhận mới chỉ có bản trước: {earlier}.",
-)
-_HAS_IT: Final = BilingualText(en="The recipient has it.", vi="Nơi nhận đã có văn bản.")
-_LACKS_IT: Final = BilingualText(
-    en="The recipient does not have it.", vi="Nơi nhận chưa có văn bản."
-)
-_NOT_ADDRESSED: Final = BilingualText(
-    en="It was not addressed to {0.name}.", vi="Văn bản không gửi đến {0.name}."
-)
-_NOT_RECORDED: Final = BilingualText(
-    en="This axis has no delivery of it to {0.name}.",
-    vi="Trục này không có lượt chuyển phát văn bản đến {0.name}.",
-)
-_ALL_REMOVED: Final = BilingualText(
-    en="The sender has withdrawn it from these recipients.",
-    vi="Nơi gửi đã rút lại văn bản tại các nơi nhận này.",
-)
-_REDIRECTED: Final = BilingualText(
-    en="The delivery to {0.name} was redirected to {1.name}.",
-    vi="Lượt chuyển phát đến {0.name} đã được chuyển hướng đến {1.name}.",
-)
-_OVERDUE: Final = BilingualText(en="{late} are overdue.", vi="{late} nơi nhận đã quá hạn.")
-_OVERDUE_SINCE: Final = BilingualText(
-    en="{late} are overdue since {due}.", vi="{late} nơi nhận đã quá hạn từ {due}."
-)
-_DUE: Final = BilingualText(en="It is due by {due}.", vi="Hạn nhận: {due}.")
+_RECEIVED: Final = localize("{count} of {total} recipients have it.")
+_EARLIER: Final = localize("Recipients that have only an earlier version: {earlier}.")
+_HAS_IT: Final = localize("The recipient has it.")
+_LACKS_IT: Final = localize("The recipient does not have it.")
+_NOT_ADDRESSED: Final = localize("It was not addressed to {0.name}.")
+_NOT_RECORDED: Final = localize("This axis has no delivery of it to {0.name}.")
+_ALL_REMOVED: Final = localize("The sender has withdrawn it from these recipients.")
+_REDIRECTED: Final = localize("The delivery to {0.name} was redirected to {1.name}.")
+_OVERDUE: Final = localize("{late} are overdue.")
+_OVERDUE_SINCE: Final = localize("{late} are overdue since {due}.")
+_DUE: Final = localize("It is due by {due}.")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

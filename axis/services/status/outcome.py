@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText, localize
 from axis.delivery.document_state import (
     DocumentOutcome,
     DocumentState,
@@ -26,86 +27,56 @@ from axis.delivery.model.values import Delivery, Package
 from axis.delivery.national.doubts import DELIVERY_DOUBTS
 from axis.delivery.transport.causes import DELIVERY_CAUSES, LINK_CAUSES
 from axis.delivery.transport.transitions import MAX_DOWNLOADS
-from axis.envelope.types.rules import BilingualLabel
 from axis.errors import Lang
 
-OUTCOME_LABELS: Final[Mapping[DocumentOutcome, BilingualLabel]] = {
-    DocumentOutcome.IN_FORCE: BilingualLabel(en="Not recalled", vi="Văn bản không bị thu hồi"),
-    DocumentOutcome.PARTLY_RECALLED: BilingualLabel(
-        en="Recalled from some recipients", vi="Nơi gửi đã thu hồi văn bản tại một số nơi nhận"
-    ),
-    DocumentOutcome.RECALLED: BilingualLabel(
-        en="Recalled by the sender", vi="Nơi gửi đã thu hồi văn bản"
-    ),
-    DocumentOutcome.REPLACED: BilingualLabel(
-        en="Replaced by another document", vi="Văn bản đã được thay thế"
+OUTCOME_LABELS: Final[Mapping[DocumentOutcome, BilingualText]] = {
+    DocumentOutcome.IN_FORCE: localize("Not recalled"),
+    DocumentOutcome.PARTLY_RECALLED: localize("Recalled from some recipients"),
+    DocumentOutcome.RECALLED: localize("Recalled by the sender"),
+    DocumentOutcome.REPLACED: localize("Replaced by another document"),
+}
+
+RECEPTION_LABELS: Final[Mapping[ReceptionState, BilingualText]] = {
+    ReceptionState.RECEIVED: localize("has the document"),
+    ReceptionState.IN_TRANSIT: localize("in transit"),
+    ReceptionState.STUCK: localize("held or parked"),
+    ReceptionState.FAILED: localize("not delivered"),
+    ReceptionState.RETURNED: localize("returned the document"),
+    ReceptionState.RECALLED: localize("withdrawn"),
+    ReceptionState.UNKNOWN: localize(
+        "may have received the document before a restore or its sender's move"
     ),
 }
 
-RECEPTION_LABELS: Final[Mapping[ReceptionState, BilingualLabel]] = {
-    ReceptionState.RECEIVED: BilingualLabel(en="has the document", vi="đã nhận văn bản"),
-    ReceptionState.IN_TRANSIT: BilingualLabel(en="in transit", vi="đang chuyển"),
-    ReceptionState.STUCK: BilingualLabel(en="held or parked", vi="tạm giữ hoặc tạm dừng"),
-    ReceptionState.FAILED: BilingualLabel(en="not delivered", vi="không chuyển phát được"),
-    ReceptionState.RETURNED: BilingualLabel(en="returned the document", vi="đã trả lại văn bản"),
-    ReceptionState.RECALLED: BilingualLabel(en="withdrawn", vi="đã thu hồi"),
-    ReceptionState.UNKNOWN: BilingualLabel(
-        en="may have received the document before a restore or its sender's move",
-        vi="có thể đã nhận văn bản trước khi Trục được khôi phục hoặc nơi gửi chuyển trục",
-    ),
+_REQUEST_LABELS: Final[Mapping[ChangeKind, BilingualText]] = {
+    ChangeKind.RECALL: localize("recall", context="search"),
+    ChangeKind.TAKE_BACK: localize("recall (13)", context="search"),
+    ChangeKind.REMOVAL: localize("removal from the recipients"),
+    ChangeKind.UPDATE: localize("update", context="search"),
+    ChangeKind.REPLACE: localize("replacement", context="search"),
 }
-
-_REQUEST_LABELS: Final[Mapping[ChangeKind, BilingualLabel]] = {
-    ChangeKind.RECALL: BilingualLabel(en="recall", vi="yêu cầu thu hồi"),
-    ChangeKind.TAKE_BACK: BilingualLabel(en="recall (13)", vi="yêu cầu thu hồi (13)"),
-    ChangeKind.REMOVAL: BilingualLabel(
-        en="removal from the recipients", vi="yêu cầu loại khỏi danh sách nơi nhận"
-    ),
-    ChangeKind.UPDATE: BilingualLabel(en="update", vi="yêu cầu cập nhật"),
-    ChangeKind.REPLACE: BilingualLabel(en="replacement", vi="yêu cầu thay thế"),
-}
-_UPDATE_RECALL: Final = BilingualLabel(en="recall of an update", vi="yêu cầu thu hồi bản cập nhật")
-_SENT_AGAIN: Final = BilingualLabel(en=", then sent again", vi=", sau đó văn bản được gửi lại")
-_SUCCESSOR: Final = BilingualLabel(en="through its successor {}", vi="qua cơ quan kế thừa {}")
-_WITHDRAWN: Final = BilingualLabel(en=", then recalled", vi=", sau đó bị thu hồi")
-_NOT_DELIVERED: Final = BilingualLabel(en="not received yet", vi="chưa đến nơi nhận")
-_OTHER_VERSION: Final = BilingualLabel(
-    en="does not have the version in force", vi="chưa có phiên bản đang có hiệu lực"
+_UPDATE_RECALL: Final = localize("recall of an update")
+_SENT_AGAIN: Final = localize(", then sent again")
+_SUCCESSOR: Final = localize("through its successor {}")
+_WITHDRAWN: Final = localize(", then recalled")
+_NOT_DELIVERED: Final = localize("not received yet")
+_OTHER_VERSION: Final = localize("does not have the version in force")
+_UPDATE_RETURNED: Final = localize("has returned the update (02)")
+_SENT_TWICE: Final = localize("Sent twice with different content.")
+_SENT_OFTEN: Final = localize("Sent {} times with different content.")
+_SEVERAL_VERSIONS: Final = localize("received {} versions")
+_FETCH_COUNT: Final = localize("fetched the same package {} times")
+_RECEIVED_COUNT: Final = localize("Recipients that now have the document: {} of {}.")
+_UNKNOWN_COUNT: Final = localize("{} more may have it.")
+_FURTHER_RECIPIENTS: Final = localize(
+    "The original was not submitted to this axis, so it may have further recipients."
 )
-_UPDATE_RETURNED: Final = BilingualLabel(
-    en="has returned the update (02)", vi="đã từ chối tiếp nhận bản cập nhật (02)"
-)
-_SENT_TWICE: Final = BilingualLabel(
-    en="Sent twice with different content.", vi="Văn bản được gửi hai lần với nội dung khác nhau."
-)
-_SENT_OFTEN: Final = BilingualLabel(
-    en="Sent {} times with different content.", vi="Văn bản được gửi {} lần với nội dung khác nhau."
-)
-_SEVERAL_VERSIONS: Final = BilingualLabel(en="received {} versions", vi="đã nhận {} phiên bản")
-_FETCH_COUNT: Final = BilingualLabel(
-    en="fetched the same package {} times", vi="đã tải cùng một gói tin {} lần"
-)
-_RECEIVED_COUNT: Final = BilingualLabel(
-    en="Recipients that now have the document: {} of {}.", vi="{}/{} nơi nhận đang có văn bản."
-)
-_UNKNOWN_COUNT: Final = BilingualLabel(
-    en="{} more may have it.", vi="{} nơi nhận khác có thể đang có văn bản."
-)
-_FURTHER_RECIPIENTS: Final = BilingualLabel(
-    en="The original was not submitted to this axis, so it may have further recipients.",
-    vi="Nơi gửi không gửi văn bản gốc trực tiếp lên Trục này, nên có thể còn nơi nhận khác.",
-)
-_ONLY_RECALL: Final = BilingualLabel(
-    en="This describes a recall, and not the document that it recalls.",
-    vi="Đây là tình trạng của văn bản thu hồi, không phải của văn bản bị thu hồi.",
-)
-_ANSWER_COUNTS: Final = BilingualLabel(en="Answers: {}.", vi="Kết quả: {}.")
-_RECALL_REQUESTED: Final = BilingualLabel(en="Recall requested: {}", vi="Đề nghị thu hồi: {}")
-_VERSION: Final = BilingualLabel(
-    en="The version in force was sent on {}.", vi="Phiên bản đang có hiệu lực được gửi ngày {}."
-)
-_DUE: Final = BilingualLabel(en="Due date: {:%d/%m/%Y}.", vi="Hạn xử lý: {:%d/%m/%Y}.")
-_OWN_DUE: Final = BilingualLabel(en="due {:%d/%m/%Y}", vi="hạn xử lý {:%d/%m/%Y}")
+_ONLY_RECALL: Final = localize("This describes a recall, and not the document that it recalls.")
+_ANSWER_COUNTS: Final = localize("Answers: {}.")
+_RECALL_REQUESTED: Final = localize("Recall requested: {}")
+_VERSION: Final = localize("The version in force was sent on {}.")
+_DUE: Final = localize("Due date: {:%d/%m/%Y}.")
+_OWN_DUE: Final = localize("due {:%d/%m/%Y}")
 
 
 def describe_withdrawal(outcome: DocumentOutcome, lang: Lang) -> str | None:

@@ -11,7 +11,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.delivery.document_state import (
     DocumentState,
     ReceptionState,
@@ -52,20 +52,15 @@ from axis.store.search import find_returns
 if TYPE_CHECKING:
     from axis.services.systems.reachability import SystemConnection
 
-_OFFLINE: Final = BilingualText(en="offline since {}", vi="mất kết nối từ {}")
-_SEEN: Final = BilingualText(en="last seen {}", vi="kết nối lần cuối {}")
-_BY_REDIRECTION: Final = BilingualText(en="by redirection", vi="do chuyển hướng")
-_RECALL_UNREACHED: Final = BilingualText(
-    en="the recall has not reached the recipient ({})", vi="yêu cầu thu hồi chưa đến nơi nhận ({})"
+_OFFLINE: Final = localize("offline since {}")
+_SEEN: Final = localize("last seen {}")
+_BY_REDIRECTION: Final = localize("by redirection")
+_RECALL_UNREACHED: Final = localize("the recall has not reached the recipient ({})")
+_UPDATE_UNREACHED: Final = localize("the update has not reached the recipient ({})")
+_RECALL_AGAIN: Final = localize(
+    "the sender should call the recipient, and submit the same recall package again"
 )
-_UPDATE_UNREACHED: Final = BilingualText(
-    en="the update has not reached the recipient ({})", vi="bản cập nhật chưa đến nơi nhận ({})"
-)
-_RECALL_AGAIN: Final = BilingualText(
-    en="the sender should call the recipient, and submit the same recall package again",
-    vi="nơi gửi cần liên hệ với nơi nhận và gửi lại chính gói tin thu hồi đó",
-)
-_NEVER: Final = BilingualText(en="has never received anything", vi="chưa từng nhận văn bản")
+_NEVER: Final = localize("has never received anything")
 #: A stream of many documents forgets the offices that it has looked up beyond this number.
 _MAX_CACHED_OFFICES: Final = 50_000
 

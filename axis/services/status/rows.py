@@ -12,7 +12,7 @@ from typing import IO, Final
 from uuid import UUID
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.document_state import DocumentState
 from axis.delivery.model.document import is_recall, is_update
 from axis.delivery.model.status_rules import REFUSED_STATUS
@@ -42,39 +42,39 @@ _MAX_SHEET_ROWS: Final = 1_000_000
 _SETTLED_STATES: Final = frozenset({DeliveryState.CONFIRMED, DeliveryState.REDIRECTED})
 #: The columns of a workbook. A CSV file has all fields under their names.
 _SHEET_COLUMNS: Final[Mapping[str, BilingualText]] = {
-    "sign": BilingualText(en="Number", vi="Số, ký hiệu"),
-    "change": BilingualText(en="Change", vi="Loại thay đổi"),
-    "subject": BilingualText(en="Subject", vi="Trích yếu"),
-    "decided_at": BilingualText(en="Reached the axis (UTC+7)", vi="Thời điểm đến Trục"),
-    "sender": BilingualText(en="Sender's code", vi="Mã nơi gửi"),
-    "sender_name": BilingualText(en="Sender", vi="Nơi gửi"),
-    "urgency": BilingualText(en="Urgency", vi="Độ khẩn"),
-    "recipient": BilingualText(en="Recipient's code", vi="Mã nơi nhận"),
-    "recipient_name": BilingualText(en="Recipient", vi="Nơi nhận"),
-    "progress": BilingualText(en="State", vi="Trạng thái"),
-    "confirmed_at": BilingualText(en="Received (UTC+7)", vi="Thời điểm nhận"),
-    "delay_s": BilingualText(en="Delay (seconds)", vi="Thời gian chuyển (giây)"),
-    "recipients": BilingualText(en="Recipients", vi="Số nơi nhận"),
-    "received": BilingualText(en="Have it", vi="Đã nhận"),
-    "overdue": BilingualText(en="Overdue", vi="Quá hạn"),
-    "missing": BilingualText(en="Lack it", vi="Nơi chưa nhận"),
-    "reason": BilingualText(en="Reason", vi="Lý do"),
-    "next": BilingualText(en="Next step", vi="Hướng xử lý"),
-    "phone": BilingualText(en="Telephone", vi="Điện thoại"),
-    "contact_of": BilingualText(en="Telephone of", vi="Điện thoại của"),
-    "system_id": BilingualText(en="Sending system", vi="Hệ thống gửi"),
-    "weak": BilingualText(en="Weak signature", vi="Chữ ký yếu"),
-    "document_id": BilingualText(en="DocumentId", vi="Mã văn bản"),
-    "package_id": BilingualText(en="Package ID", vi="Mã gói tin"),
+    "sign": localize("Number"),
+    "change": localize("Change", context="status table"),
+    "subject": localize("Subject"),
+    "decided_at": localize("Reached the axis (UTC+7)"),
+    "sender": localize("Sender's code"),
+    "sender_name": localize("Sender"),
+    "urgency": localize("Urgency"),
+    "recipient": localize("Recipient's code"),
+    "recipient_name": localize("Recipient"),
+    "progress": localize("State"),
+    "confirmed_at": localize("Received (UTC+7)"),
+    "delay_s": localize("Delay (seconds)"),
+    "recipients": localize("Recipients", context="status table"),
+    "received": localize("Have it"),
+    "overdue": localize("Overdue"),
+    "missing": localize("Lack it"),
+    "reason": localize("Reason"),
+    "next": localize("Next step", context="status table"),
+    "phone": localize("Telephone"),
+    "contact_of": localize("Telephone of"),
+    "system_id": localize("Sending system"),
+    "weak": localize("Weak signature", context="status table"),
+    "document_id": localize("DocumentId"),
+    "package_id": localize("Package ID"),
 }
 _CHANGE_LABELS: Final = {
-    1: BilingualText(en="recall", vi="đề nghị thu hồi"),
-    2: BilingualText(en="update", vi="bản cập nhật"),
-    3: BilingualText(en="replacement", vi="bản thay thế"),
+    1: localize("recall", context="status table"),
+    2: localize("update", context="status table"),
+    3: localize("replacement", context="status table"),
 }
-_SHEET_NAME: Final = BilingualText(en="Documents", vi="Văn bản")
-_YES: Final = BilingualText(en="yes", vi="có")
-SOME_RETURNED: Final = BilingualText(en="returned by a recipient", vi="có nơi nhận trả lại")
+_SHEET_NAME: Final = localize("Documents")
+_YES: Final = localize("yes")
+SOME_RETURNED: Final = localize("returned by a recipient")
 #: The fields of the rows, in their order.
 _SHARED_FIELDS: Final = (
     "sender_name",

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.labels import DELIVERY_STATE_LABELS
 from axis.delivery.model.values import Delivery
 from axis.delivery.transport.causes import OUTCOME_CAUSES
@@ -24,19 +24,15 @@ MAX_LISTED_UNCONFIRMED: Final = 20
 
 #: Names of the overall progress of a document, for officials.
 PROGRESS_LABELS: Final[Mapping[DocumentProgress, BilingualText]] = {
-    DocumentProgress.REFUSED: BilingualText(en="refused by the axis", vi="bị Trục từ chối"),
-    DocumentProgress.STUCK: BilingualText(en="held or parked", vi="tạm giữ hoặc tạm dừng"),
-    DocumentProgress.NOWHERE: BilingualText(en="no recipients", vi="không có nơi nhận"),
-    DocumentProgress.UNDER_WAY: BilingualText(en="in transit", vi="đang chuyển"),
-    DocumentProgress.PARTLY: BilingualText(en="partially delivered", vi="một số nơi đã nhận"),
-    DocumentProgress.DELIVERED: BilingualText(en="delivered", vi="tất cả nơi nhận đã nhận"),
-    DocumentProgress.ENDED: BilingualText(
-        en="finished, delivered to some recipients only", vi="đã kết thúc, có nơi không nhận được"
-    ),
-    DocumentProgress.FAILED: BilingualText(
-        en="not delivered to any recipient", vi="không nơi nào nhận được"
-    ),
-    DocumentProgress.RECALLED: BilingualText(en="recalled", vi="đã thu hồi"),
+    DocumentProgress.REFUSED: localize("refused by the axis"),
+    DocumentProgress.STUCK: localize("held or parked"),
+    DocumentProgress.NOWHERE: localize("no recipients"),
+    DocumentProgress.UNDER_WAY: localize("in transit"),
+    DocumentProgress.PARTLY: localize("partially delivered"),
+    DocumentProgress.DELIVERED: localize("delivered", context="all recipients"),
+    DocumentProgress.ENDED: localize("finished, delivered to some recipients only"),
+    DocumentProgress.FAILED: localize("not delivered to any recipient"),
+    DocumentProgress.RECALLED: localize("recalled"),
 }
 
 
@@ -72,7 +68,7 @@ def summarize_deliveries(
     total = len(chapter.deliveries)
     counts = count_state_names(chapter.deliveries, DELIVERY_STATE_LABELS, lang)
     parts = [f"{count} {name}" for _, name, count in counts]
-    noun = BilingualText(en="recipients", vi="nơi nhận").in_language(lang)
+    noun = localize("recipients").in_language(lang)
     yield f"{total} {noun}: {', '.join(parts)}"
     unconfirmed = [
         delivery for delivery in chapter.deliveries if delivery.state is not DeliveryState.CONFIRMED
@@ -82,5 +78,5 @@ def summarize_deliveries(
         yield f"  {name_of(delivery.address)}: {state}"
     if len(unconfirmed) > MAX_LISTED_UNCONFIRMED:
         rest = len(unconfirmed) - MAX_LISTED_UNCONFIRMED
-        more = BilingualText(en=f"and {rest} more", vi=f"và {rest} nơi nhận khác")
+        more = localize("and {rest} more", rest=rest)
         yield f"  … {more.in_language(lang)}"

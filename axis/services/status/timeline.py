@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import Final
 from uuid import UUID
 
-from axis.bilingual import BilingualText, untranslated
+from axis.bilingual import BilingualText, localize, untranslated
 from axis.delivery.document_state import DocumentState, show_reported_statuses
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.model.document import is_recall
@@ -46,151 +46,87 @@ from axis.trust.weaknesses import mark_sender
 
 #: Texts of the events; ``{to}`` is the addressee, ``{by}`` the acting system.
 EVENT_TEXTS: Final[Mapping[LedgerEvent, BilingualText]] = {
-    LedgerEvent.SUBMISSION_ACCEPTANCE: BilingualText(
-        en="the axis accepted the package from {by}", vi="Trục đã tiếp nhận gói tin từ {by}"
+    LedgerEvent.SUBMISSION_ACCEPTANCE: localize("the axis accepted the package from {by}"),
+    LedgerEvent.SUBMISSION_REJECTION: localize("refused by the axis: {why}"),
+    LedgerEvent.RELAY_ACCEPTANCE: localize("accepted by the peer for delivery to {to}"),
+    LedgerEvent.CONTENT_CONSIGNMENT: localize("queued for delivery to {to}"),
+    LedgerEvent.CONSIGNMENT_HELD: localize("delivery to {to} held: {why}"),
+    LedgerEvent.CONSIGNMENT_RELEASED: localize("released for delivery to {to}"),
+    LedgerEvent.CONTENT_FETCH: localize("fetched by the system serving {to}"),
+    LedgerEvent.CONTENT_HANDOVER: localize("receipt confirmed by the system serving {to}"),
+    LedgerEvent.CONSIGNMENT_ACCEPTANCE: localize("{by} reports {status}"),
+    LedgerEvent.CONSIGNMENT_REJECTION: localize("{by} reports {status}"),
+    LedgerEvent.BUSINESS_STATUS: localize("{by} reports {status}"),
+    LedgerEvent.CONSIGNMENT_PARKED: localize("delivery to {to} parked: {why}"),
+    LedgerEvent.CONSIGNMENT_RECALLED: localize(
+        "delivery stopped before {to} fetched the package: {why}"
     ),
-    LedgerEvent.SUBMISSION_REJECTION: BilingualText(
-        en="refused by the axis: {why}", vi="Trục từ chối tiếp nhận: {why}"
+    LedgerEvent.CONSIGNMENT_REDIRECTED: localize("redirected from {to} to {served}: {why}"),
+    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: localize("not delivered to {to}: {why}"),
+    LedgerEvent.CONTENT_HANDOVER_FAILURE: localize(
+        "not accepted by the system serving {to}: {why}"
     ),
-    LedgerEvent.RELAY_ACCEPTANCE: BilingualText(
-        en="accepted by the peer for delivery to {to}",
-        vi="trục liên kết đã tiếp nhận để chuyển đến {to}",
-    ),
-    LedgerEvent.CONTENT_CONSIGNMENT: BilingualText(
-        en="queued for delivery to {to}", vi="đã đưa vào hàng đợi để chuyển đến {to}"
-    ),
-    LedgerEvent.CONSIGNMENT_HELD: BilingualText(
-        en="delivery to {to} held: {why}", vi="tạm giữ văn bản gửi {to}: {why}"
-    ),
-    LedgerEvent.CONSIGNMENT_RELEASED: BilingualText(
-        en="released for delivery to {to}", vi="đã cho gửi tiếp đến {to}"
-    ),
-    LedgerEvent.CONTENT_FETCH: BilingualText(
-        en="fetched by the system serving {to}", vi="hệ thống của {to} đã tải về"
-    ),
-    LedgerEvent.CONTENT_HANDOVER: BilingualText(
-        en="receipt confirmed by the system serving {to}", vi="hệ thống của {to} xác nhận đã nhận"
-    ),
-    LedgerEvent.CONSIGNMENT_ACCEPTANCE: BilingualText(
-        en="{by} reports {status}", vi="{by} phản hồi trạng thái {status}"
-    ),
-    LedgerEvent.CONSIGNMENT_REJECTION: BilingualText(
-        en="{by} reports {status}", vi="{by} phản hồi trạng thái {status}"
-    ),
-    LedgerEvent.BUSINESS_STATUS: BilingualText(
-        en="{by} reports {status}", vi="{by} phản hồi trạng thái {status}"
-    ),
-    LedgerEvent.CONSIGNMENT_PARKED: BilingualText(
-        en="delivery to {to} parked: {why}", vi="tạm dừng chuyển phát đến {to}: {why}"
-    ),
-    LedgerEvent.CONSIGNMENT_RECALLED: BilingualText(
-        en="delivery stopped before {to} fetched the package: {why}",
-        vi="đã dừng chuyển phát trước khi {to} tải về: {why}",
-    ),
-    LedgerEvent.CONSIGNMENT_REDIRECTED: BilingualText(
-        en="redirected from {to} to {served}: {why}",
-        vi="đã chuyển hướng từ {to} sang {served}: {why}",
-    ),
-    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: BilingualText(
-        en="not delivered to {to}: {why}", vi="không chuyển phát được đến {to}: {why}"
-    ),
-    LedgerEvent.CONTENT_HANDOVER_FAILURE: BilingualText(
-        en="not accepted by the system serving {to}: {why}",
-        vi="hệ thống của {to} không tiếp nhận: {why}",
-    ),
-    LedgerEvent.CHANGE_REQUEST: BilingualText(
-        en="change request sent to {to}: {kind}", vi="đã gửi yêu cầu đến {to}: {kind}"
-    ),
-    LedgerEvent.DEADLINE_REMINDER: BilingualText(
-        en="overdue at {to}: {why}", vi="quá hạn tại {to}: {why}"
-    ),
-    LedgerEvent.ATTACHMENT_CHECK: BilingualText(
-        en="verified the signatures of a PDF attachment: {why}",
-        vi="đã kiểm tra chữ ký số của tệp PDF đính kèm: {why}",
-    ),
-    LedgerEvent.BODY_PURGE: BilingualText(
-        en="the content was deleted at the end of its retention period",
-        vi="đã xóa nội dung gói tin do hết thời hạn lưu trữ",
-    ),
-    LedgerEvent.LEGAL_HOLD: BilingualText(
-        en="legal hold placed: {why}", vi="đã áp dụng lệnh bảo lưu: {why}"
-    ),
-    LedgerEvent.LEGAL_HOLD_LIFTED: BilingualText(
-        en="legal hold lifted: {why}", vi="đã gỡ bỏ lệnh bảo lưu: {why}"
-    ),
+    LedgerEvent.CHANGE_REQUEST: localize("change request sent to {to}: {kind}"),
+    LedgerEvent.DEADLINE_REMINDER: localize("overdue at {to}: {why}"),
+    LedgerEvent.ATTACHMENT_CHECK: localize("verified the signatures of a PDF attachment: {why}"),
+    LedgerEvent.BODY_PURGE: localize("the content was deleted at the end of its retention period"),
+    LedgerEvent.LEGAL_HOLD: localize("legal hold placed: {why}"),
+    LedgerEvent.LEGAL_HOLD_LIFTED: localize("legal hold lifted: {why}"),
 }
 
 #: Texts of the reminders, by reason.
 REMINDER_TEXTS: Final[Mapping[str, BilingualText]] = {
-    "due-soon": BilingualText(en="a reply from {to} is due soon", vi="{to} sắp đến hạn trả lời"),
-    "late-remind": BilingualText(en="overdue at {to}", vi="quá hạn tại {to}"),
-    "late-escalate": BilingualText(en="still overdue at {to}", vi="vẫn quá hạn tại {to}"),
+    "due-soon": localize("a reply from {to} is due soon"),
+    "late-remind": localize("overdue at {to}"),
+    "late-escalate": localize("still overdue at {to}"),
 }
 
 #: All texts that depend on the reason of an event, not only on the event.
 TEXTS_BY_REASON: Final[Mapping[str, BilingualText]] = {
     **REMINDER_TEXTS,
-    "misdelivered": BilingualText(
-        en="queued again for {to}, because a revoked directory change had sent it elsewhere",
-        vi="đã chuyển lại đến {to}, do trước đó bị chuyển nhầm theo một thay đổi danh mục đã hủy",
+    "misdelivered": localize(
+        "queued again for {to}, because a revoked directory change had sent it elsewhere"
     ),
-    "moved-here": BilingualText(
-        en="returned by the national axis and queued for {to}, which has moved to this axis",
-        vi="Trục quốc gia chuyển lại và đã xếp hàng đợi đến {to}, do cơ quan đã chuyển sang Trục",
+    "moved-here": localize(
+        "returned by the national axis and queued for {to}, which has moved to this axis"
     ),
-    "reordered": BilingualText(
-        en="queued again for {to}, so that the versions of the document arrive in order",
-        vi="đã xếp lại hàng đợi chuyển đến {to} để các phiên bản của văn bản đến đúng thứ tự",
+    "reordered": localize(
+        "queued again for {to}, so that the versions of the document arrive in order"
     ),
-    "given-again": BilingualText(
-        en="queued again for {to}, which had been asked to return the document",
-        vi="đã chuyển lại đến {to}, do trước đó nơi nhận đã nhận yêu cầu thu hồi văn bản",
-    ),
-    "national-sender": BilingualText(
-        en="received from the national axis, which reports {by} as the sender",
-        vi="đã nhận từ Trục quốc gia; nơi gửi theo thông báo của Trục quốc gia là {by}",
+    "given-again": localize("queued again for {to}, which had been asked to return the document"),
+    "national-sender": localize(
+        "received from the national axis, which reports {by} as the sender"
     ),
     **{
-        code: BilingualText(en=f"{{to}}: {cause.en}{{note}}", vi=f"{{to}}: {cause.vi}{{note}}")
+        code: cause.text.map(lambda text: f"{{to}}: {text}{{note}}")
         for code, cause in OUTCOME_CAUSES.items()
     },
-    **{
-        code: BilingualText(en=f"{{to}}: {doubt.en}", vi=f"{{to}}: {doubt.vi}")
-        for code, doubt in DELIVERY_DOUBTS.items()
-    },
-    DUPLICATE_CAUSE: BilingualText(
-        en="{to} may receive the package twice, because the national axis may have another copy",
-        vi="{to} có thể nhận gói tin hai lần, do Trục quốc gia có thể còn một bản khác",
+    **{code: doubt.map(lambda text: f"{{to}}: {text}") for code, doubt in DELIVERY_DOUBTS.items()},
+    DUPLICATE_CAUSE: localize(
+        "{to} may receive the package twice, because the national axis may have another copy"
     ),
-    UNWANTED_COPY_CAUSE: BilingualText(
-        en="sent to the national axis for other recipients, so {to} may receive the package too",
-        vi="đã gửi lên Trục quốc gia cho các nơi nhận khác nên {to} cũng có thể nhận được gói tin",
+    UNWANTED_COPY_CAUSE: localize(
+        "sent to the national axis for other recipients, so {to} may receive the package too"
     ),
-    "registered": BilingualText(
-        en="treated as received because {to} has registered the document",
-        vi="được coi là đã nhận vì {to} đã vào sổ văn bản đến",
-    ),
+    "registered": localize("treated as received because {to} has registered the document"),
 }
 
 
 #: Names of the actions of document packages, by BussinessDocType.
 BUSINESS_TYPE_LABELS: Final = (
-    BilingualText(en="document", vi="văn bản"),
-    BilingualText(en="recall", vi="thu hồi văn bản"),
-    BilingualText(en="update", vi="cập nhật văn bản"),
-    BilingualText(en="replacement", vi="thay thế văn bản"),
+    localize("document"),
+    localize("recall"),
+    localize("update"),
+    localize("replacement"),
 )
 
 #: Names of requests to receivers.
 REQUEST_KIND_LABELS: Final[Mapping[str, BilingualText]] = {
-    "recall": BilingualText(en="recall", vi="thu hồi văn bản"),
-    "update": BilingualText(en="update", vi="cập nhật văn bản"),
-    "removal": BilingualText(
-        en="recall (office removed from the recipient list)",
-        vi="thu hồi do cơ quan không còn thuộc danh sách nơi nhận",
-    ),
-    "replace": BilingualText(en="replacement", vi="thay thế văn bản"),
-    "take-back": BilingualText(en="recall (13)", vi="thu hồi văn bản (13)"),
+    "recall": localize("recall"),
+    "update": localize("update"),
+    "removal": localize("recall (office removed from the recipient list)"),
+    "replace": localize("replacement"),
+    "take-back": localize("recall (13)"),
 }
 
 
@@ -356,13 +292,9 @@ def _build_timeline_event(
         + _describe_manual_action(values),
     )
     if status and leaf.weak:  # only the national axis vouches for such a status
-        text += BilingualText(
-            en=" (reported by the national axis)", vi=" (theo Trục quốc gia)"
-        ).in_language(lang)
+        text += localize(" (reported by the national axis)").in_language(lang)
     if leaf.facts and "converted" in leaf.facts:
-        text += BilingualText(
-            en="; converted from an invalid file", vi="; đã chuyển đổi từ tệp không hợp lệ"
-        ).in_language(lang)
+        text += localize("; converted from an invalid file").in_language(lang)
     return TimelineEvent(
         at=datetime.fromisoformat(leaf.time),
         event=event.value.rsplit("/", 1)[-1].rsplit(":", 1)[-1],
@@ -397,14 +329,14 @@ def _build_package_title(package: Package, history: DocumentHistory, lang: Lang)
     if package.status_code is not None:
         code = package.status_code
         return (
-            f"{BilingualText(en='status', vi='trạng thái').in_language(lang)} "
+            f"{localize('status', context='package').in_language(lang)} "
             f"{BUSINESS_STATUS_LABELS.get(code, untranslated(code)).in_language(lang)}"
         )
     if package.business_type is not None:
         return BUSINESS_TYPE_LABELS[package.business_type].in_language(lang)
     if package.kind is not None:  # refused packages are stored without their action
         return get_type_title(package.kind, history.types, lang)
-    return BilingualText(en="unreadable package", vi="gói tin không đọc được").in_language(lang)
+    return localize("unreadable package").in_language(lang)
 
 
 def _list_package_fields(

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.errors import AxisError
 from axis.services.certificates.registry import list_certificate_users, require_unrevoked
 from axis.services.installation.key_files import read_key_file
@@ -42,24 +42,12 @@ from axis.trust.effects import RightChange
 #: While the database is unavailable, credentials that were read before are valid for this long.
 MAX_CREDENTIAL_CACHE_AGE_S: Final = 30.0
 _ACTION_TEXTS: Final = {
-    "token new": BilingualText(
-        vi="Hệ thống {} được cấp mã truy cập {}", en="The system {} gets an access token {}"
-    ),
-    "token revoke": BilingualText(
-        vi="Hệ thống {} mất mã truy cập {}", en="The system {} loses the access token {}"
-    ),
-    "secret new": BilingualText(
-        vi="Hệ thống {} được cấp khóa bí mật {}", en="The system {} gets a shared secret {}"
-    ),
-    "secret revoke": BilingualText(
-        vi="Hệ thống {} mất khóa bí mật {}", en="The system {} loses the shared secret {}"
-    ),
-    "certificate bind": BilingualText(
-        vi="Hệ thống {} xác thực bằng {}", en="The system {} authenticates with {}"
-    ),
-    "certificate release": BilingualText(
-        vi="Hệ thống {} thôi dùng {}", en="The system {} stops using {}"
-    ),
+    "token new": localize("The system {} gets an access token {}"),
+    "token revoke": localize("The system {} loses the access token {}"),
+    "secret new": localize("The system {} gets a shared secret {}"),
+    "secret revoke": localize("The system {} loses the shared secret {}"),
+    "certificate bind": localize("The system {} authenticates with {}"),
+    "certificate release": localize("The system {} stops using {}"),
 }
 
 

@@ -10,7 +10,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.delivery.dossiers import DossierGrant
 from axis.directory.borders import find_province
 from axis.directory.snapshot import Directory
@@ -72,17 +72,15 @@ def _get_last_state(directory: Directory, office_id: str, now: datetime) -> Offi
 
 def _describe(system_id: str, office: Office, is_granted: bool) -> RightChange:
     named = f"{office.name} ({office.code})"
-    verb = (
-        BilingualText(vi="được", en="may")
-        if is_granted
-        else BilingualText(vi="không còn được", en="may no longer")
-    )
+    verb = localize("may") if is_granted else localize("may no longer")
     granting = "system dossiers grant", "system assign"
     return RightChange(
         commands=granting if is_granted else ("system dossiers revoke",),
-        text=BilingualText(
-            vi=f"Hệ thống {system_id} {verb.vi} đồng bộ hồ sơ của {named} và các cơ quan cấp dưới.",
-            en=f"The system {system_id} {verb.en} synchronize the dossiers of {named} and below.",
+        text=localize(
+            "The system {system_id} {verb} synchronize the dossiers of {named} and below.",
+            system_id=system_id,
+            verb=verb,
+            named=named,
         ),
         key=system_id,
         office_ids=(office.office_id,),

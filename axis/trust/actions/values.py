@@ -30,15 +30,12 @@ class Approval(Enum):
     ALWAYS = auto()
 
 
-class Text(NamedTuple):
-    """A text in both languages. Unlike ``BilingualText``, it does not slow a command's start."""
-
-    en: str
-    vi: str
-
-
 class Action(NamedTuple):
-    """A command, or a form without one. With the defaults, it is neither checked nor recorded."""
+    """A command, or a form without one. With the defaults, it is neither checked nor recorded.
+
+    Its texts are English, and are translated where they are shown. ``BilingualText`` would slow
+    down the start of every command.
+    """
 
     role: AdminRole | None = None  #: it changes something, needs this role, and is recorded
     read_role: AdminRole | None = None  #: it shows documents, needs this role, and is logged
@@ -52,8 +49,8 @@ class Action(NamedTuple):
     issues_credential: bool = False  #: a departure lists what the person has issued with it
     was_redacted: bool = False  #: migration 0023 has removed secrets from its records
     address_error: str = "admin.address-password"  #: for an address that cannot be recorded
-    #: It cannot be undone, and has no preview of its own. The template is translated by gettext.
+    #: It cannot be undone, and has no preview of its own.
     warning: str = ""
-    title: Text | None = None
-    sentence: Text | None = None  #: for the log; arguments without a placeholder follow it
-    variants: Mapping[str, Text] = MappingProxyType({})  #: the sentence if an argument is present
+    title: str = ""
+    sentence: str = ""  #: for the log; arguments without a placeholder follow it
+    variants: Mapping[str, str] = MappingProxyType({})  #: the sentence if an argument is present

@@ -8,6 +8,7 @@ from email.utils import format_datetime
 from pathlib import Path
 from typing import Final
 
+from axis.bilingual import localize
 from axis.errors import AxisError
 from axis.operations.alerts.send import AlertSender
 from axis.operations.alerts.targets import parse_mail_addresses
@@ -53,11 +54,11 @@ def mail_report_file(
             "report.file-unwritable", path=file.path, reason=error.strerror or str(error)
         ) from error
     sender = alerts.mail_from or f"axis@{socket.getfqdn()}"
-    is_vietnamese = entry.lang == "vi"
+    noun = localize("Report").in_language(entry.lang)
     mail = EmailMessage()
     mail["From"] = sender
     mail["To"] = ", ".join(entry.mail_to)
-    mail["Subject"] = f"{'Báo cáo' if is_vietnamese else 'Report'} {entry.name} {file.period}"
+    mail["Subject"] = f"{noun} {entry.name} {file.period}"
     mail["Date"] = format_datetime(file.written_at)
     mail["Message-ID"] = (
         f"<report-{file.name}-{file.period}-{file.form}@{sender.rpartition('@')[2] or 'axis'}>"

@@ -92,7 +92,14 @@ def _render_parts() -> tuple[bytes, dict[str, object], bytes]:
         "failedQuestions": FAILED_QUESTIONS,
         "otherFiles": OTHER_FILES.pattern,
         "tables": TABLES,
-        "sheets": SHEETS,
+        "sheets": {
+            table: (
+                name,
+                printed,
+                {key: (t.en, t.vi, width) for key, (t, width) in columns.items()},
+            )
+            for table, (name, printed, columns) in SHEETS.items()
+        },
         "shared": SHARED_COLUMNS,
         "repeated": REPEATED_COLUMNS,
         "statedTotals": STATED_TOTALS,

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import IO, Final, NamedTuple
 
+from axis.bilingual import BilingualText, localize
 from axis.errors import Lang
 from axis.formats.spelling import capitalize_first
 from axis.formats.writing import MarkedCell, create_workbook, write_sheet
@@ -22,83 +23,83 @@ from axis.services.audit.texts import TEXTS, say
 
 #: Excel's limit, less the title and the headings.
 MAX_SHEET_ROWS: Final = 1_048_576 - 4
-_TIME, _NUMBER = ("Time", "Thời điểm", 22), ("Number", "Số, ký hiệu", 17)
-_SENDER, _RECIPIENT = ("Sender", "Nơi gửi", 20), ("Recipient", "Nơi nhận", 20)
-_ACCOUNT, _REASON = ("Account", "Tài khoản", 14), ("Reason", "Lý do", 40)
-_ENTRY: Final = ("Ledger entry", "Bản ghi sổ cái", 14)
-_VIETNAMESE_WORDS: Final = {
-    "yes": "có",
-    "no": "không",
-    "sign-in": "đăng nhập",
-    "sign-in failed": "đăng nhập thất bại",
-    "sign-out": "đăng xuất",
-    "password changed": "đổi mật khẩu",
-    "password change failed": "đổi mật khẩu thất bại",
-    "command refused": "lệnh bị từ chối",
-    "account locked": "tạm khóa tài khoản",
-    "credentials reset": "cấp lại mật khẩu và mã xác thực",
+_TIME, _NUMBER = (localize("Time"), 22), (localize("Number"), 17)
+_SENDER, _RECIPIENT = (localize("Sender"), 20), (localize("Recipient"), 20)
+_ACCOUNT, _REASON = (localize("Account"), 14), (localize("Reason"), 40)
+_ENTRY: Final = (localize("Ledger entry"), 14)
+_WORDS: Final = {
+    "yes": localize("yes"),
+    "no": localize("no"),
+    "sign-in": localize("sign-in"),
+    "sign-in failed": localize("sign-in failed"),
+    "sign-out": localize("sign-out"),
+    "password changed": localize("password changed"),
+    "password change failed": localize("password change failed"),
+    "command refused": localize("command refused"),
+    "account locked": localize("account locked"),
+    "credentials reset": localize("credentials reset", context="audit workbook"),
 }
 #: For each table: the sheet's names, the number of printed columns, and the columns' headings.
-SHEETS: Final[Mapping[str, tuple[tuple[str, str], int, Mapping[str, tuple[str, str, int]]]]] = {
+SHEETS: Final[Mapping[str, tuple[BilingualText, int, Mapping[str, tuple[BilingualText, int]]]]] = {
     "documents": (
-        ("Documents", "Văn bản"),
+        localize("Documents"),
         8,
         {
             "sign": _NUMBER,
-            "subject": ("Subject", "Trích yếu", 34),
+            "subject": (localize("Subject"), 34),
             "sender_name": _SENDER,
             "office_name": _RECIPIENT,
-            "local_time": ("Sent", "Thời điểm gửi", 22),
-            "received_at": ("Received", "Thời điểm nhận", 22),
-            "delay_s": ("Delay", "Thời gian chuyển", 11),
-            "state_label": ("State at export", "Trạng thái khi xuất", 15),
-            "status_label": ("Last status", "Trạng thái xử lý", 30),
-            "reason_label": ("Cause", "Nguyên nhân", 60),
-            "kind_label": ("Message type", "Loại thông điệp", 16),
-            "counted": ("Counted in the totals", "Tính vào tổng số", 12),
-            "sender": ("Sender's code", "Mã nơi gửi", 16),
-            "office_code": ("Recipient's code", "Mã nơi nhận", 16),
+            "local_time": (localize("Sent", context="time"), 22),
+            "received_at": (localize("Received"), 22),
+            "delay_s": (localize("Delay"), 11),
+            "state_label": (localize("State at export"), 15),
+            "status_label": (localize("Last status"), 30),
+            "reason_label": (localize("Cause"), 60),
+            "kind_label": (localize("Message type"), 16),
+            "counted": (localize("Counted in the totals"), 12),
+            "sender": (localize("Sender's code"), 16),
+            "office_code": (localize("Recipient's code"), 16),
             "proof": _ENTRY,
         },
     ),
     "steps": (
-        ("Steps", "Các bước"),
+        localize("Steps"),
         7,
         {
             "local_time": _TIME,
             "sign": _NUMBER,
-            "kind_label": ("Message type", "Loại thông điệp", 12),
-            "event_label": ("Event", "Sự kiện", 26),
+            "kind_label": (localize("Message type"), 12),
+            "event_label": (localize("Event"), 26),
             "sender_name": _SENDER,
             "office_name": _RECIPIENT,
-            "details": ("Details", "Chi tiết", 28),
+            "details": (localize("Details"), 28),
             "proof": _ENTRY,
-            "late": ("Recorded late", "Ghi muộn", 10),
+            "late": (localize("Recorded late"), 10),
         },
     ),
     "changes": (
-        ("Administrative changes", "Thay đổi quản trị"),
+        localize("Administrative changes"),
         5,
         {
             "local_time": _TIME,
             "who": _ACCOUNT,
-            "description": ("Change", "Nội dung", 80),
-            "approved_by": ("Approver", "Người phê duyệt", 14),
+            "description": (localize("Change", context="audit workbook"), 80),
+            "approved_by": (localize("Approver"), 14),
             "proof": _ENTRY,
             "why": _REASON,
-            "command": ("Command", "Lệnh", 24),
-            "proven": ("Matches the ledger", "Khớp với sổ cái", 10),
+            "command": (localize("Command"), 24),
+            "proven": (localize("Matches the ledger"), 10),
         },
     ),
     "access": (
-        ("Access", "Truy cập"),
+        localize("Access"),
         6,
         {
             "local_time": _TIME,
             "who": _ACCOUNT,
-            "action": ("Action", "Thao tác", 24),
+            "action": (localize("Action"), 24),
             "sign": _NUMBER,
-            "criteria": ("Details", "Chi tiết", 36),
+            "criteria": (localize("Details"), 36),
             "why": _REASON,
         },
     ),
@@ -128,28 +129,28 @@ def list_sheets(
     lang: Lang,
 ) -> list[Sheet]:
     """Return the totals, and a sheet for each table that the manifest does not omit."""
-    pick, legend = int(lang == "vi"), say("legend").in_language(lang)
+    legend = say("legend").in_language(lang)
     key = say("key", key=parse_verifier_key(manifest.key).fingerprint)
     notes = [line.in_language(lang) for line in manifest.describe()]
     others = [line.in_language(lang) for line in (key, *manifest.list_omissions())]
-    title = " – ".join(filter(None, (("Audit file", "Tệp kiểm toán")[pick], manifest.operator)))
+    title = " – ".join(filter(None, (localize("Audit file").in_language(lang), manifest.operator)))
     totals = Sheet(
-        ("Totals", "Tổng hợp")[pick],
+        localize("Totals").in_language(lang),
         [title, *notes, *others, legend],
-        [("Figure", "Chỉ tiêu")[pick], ("Count", "Số lượng")[pick]],
+        [localize("Figure").in_language(lang), localize("Count").in_language(lang)],
         _list_totals(manifest.totals, lang),
         [110, 14],
     )
     return [totals] + [
         Sheet(
-            names[pick],
-            [names[pick], f"{'; '.join(notes[:2])}. {legend}"],
+            name.in_language(lang),
+            [name.in_language(lang), f"{'; '.join(notes[:2])}. {legend}"],
             [_get_heading(table, column, lang) for column in columns],
             _iter_cells(table, read_rows(table), limits, lang),
-            [width for _, _, width in columns.values()],
+            [width for _, width in columns.values()],
             printed,
         )
-        for table, (names, printed, columns) in SHEETS.items()
+        for table, (name, printed, columns) in SHEETS.items()
         if table not in manifest.omitted_sheets
     ]
 
@@ -164,7 +165,7 @@ def write_workbook(file: str | IO[bytes], sheets: Iterable[Sheet]) -> None:
 
 
 def _get_heading(table: str, column: str, lang: Lang) -> str:
-    heading = str(SHEETS[table][2][column][lang == "vi"])
+    heading = SHEETS[table][2][column][0].in_language(lang)
     if column == "description":
         return say("partly-stated", heading=heading).in_language(lang)
     is_stated = column in STATED_COLUMNS[table].split()
@@ -177,7 +178,7 @@ def _list_totals(totals: Mapping[str, int], lang: Lang) -> list[tuple[str, objec
         count = totals.get(name, 0)
         label = say(f"total:{name}").in_language(lang)
         rows.append((label, MarkedCell(count) if name in STATED_TOTALS else count))
-    prefix = "Bước" if lang == "vi" else "Step"
+    prefix = localize("Step", context="audit workbook").in_language(lang)
     for name, count in sorted(totals.items(), key=lambda item: (-item[1], item[0])):
         if name.startswith("event:"):
             event = describe_value("event", name.removeprefix("event:"), lang)
@@ -188,7 +189,7 @@ def _list_totals(totals: Mapping[str, int], lang: Lang) -> list[tuple[str, objec
 def _iter_cells(
     table: str, rows: Iterator[dict[str, str]], limits: ProofLimits, lang: Lang
 ) -> Iterator[list[object]]:
-    words = _VIETNAMESE_WORDS if lang == "vi" else {}
+    words = {key: word.in_language(lang) for key, word in _WORDS.items()}
     columns = SHEETS[table][2]
     for row in rows:
         if row.get("is_status"):  # the sheet of steps has them

@@ -13,37 +13,27 @@ from typing import Final
 
 import msgspec
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.transport.causes import OUTCOME_CAUSES
 from axis.ledger.events import LedgerEvent
 
-_PENDING: Final = BilingualText(en="waiting to be fetched", vi="đang chờ nơi nhận tải về")
+_PENDING: Final = localize("waiting to be fetched")
 
 #: The state in which an event leaves a delivery, by its reason or else by the event itself. Other
 #: events do not change the state.
 OUTCOME_TEXTS: Final[Mapping[str, BilingualText]] = {
-    **{code: BilingualText(en=cause.en, vi=cause.vi) for code, cause in OUTCOME_CAUSES.items()},
-    LedgerEvent.CONTENT_HANDOVER: BilingualText(en="received", vi="đã nhận"),
-    LedgerEvent.CONTENT_FETCH: BilingualText(
-        en="fetched but not confirmed", vi="đã tải về, chưa xác nhận"
-    ),
-    LedgerEvent.RELAY_ACCEPTANCE: BilingualText(
-        en="passed on to a peer", vi="đã chuyển sang trục liên kết"
-    ),
+    **{code: cause.text for code, cause in OUTCOME_CAUSES.items()},
+    LedgerEvent.CONTENT_HANDOVER: localize("received", context="evidence"),
+    LedgerEvent.CONTENT_FETCH: localize("fetched but not confirmed"),
+    LedgerEvent.RELAY_ACCEPTANCE: localize("passed on to a peer"),
     LedgerEvent.CONTENT_CONSIGNMENT: _PENDING,
     LedgerEvent.CONSIGNMENT_RELEASED: _PENDING,
-    LedgerEvent.CONSIGNMENT_HELD: BilingualText(en="held", vi="tạm giữ"),
-    LedgerEvent.CONSIGNMENT_PARKED: BilingualText(en="parked", vi="tạm dừng"),
-    LedgerEvent.CONSIGNMENT_REDIRECTED: BilingualText(en="redirected", vi="đã chuyển hướng"),
-    LedgerEvent.CONSIGNMENT_RECALLED: BilingualText(
-        en="stopped before delivery", vi="đã dừng chuyển phát"
-    ),
-    LedgerEvent.CONTENT_HANDOVER_FAILURE: BilingualText(
-        en="refused by its system", vi="hệ thống nhận từ chối"
-    ),
-    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: BilingualText(
-        en="not delivered", vi="không chuyển phát được"
-    ),
+    LedgerEvent.CONSIGNMENT_HELD: localize("held"),
+    LedgerEvent.CONSIGNMENT_PARKED: localize("parked"),
+    LedgerEvent.CONSIGNMENT_REDIRECTED: localize("redirected"),
+    LedgerEvent.CONSIGNMENT_RECALLED: localize("stopped before delivery"),
+    LedgerEvent.CONTENT_HANDOVER_FAILURE: localize("refused by its system"),
+    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: localize("not delivered"),
 }
 
 

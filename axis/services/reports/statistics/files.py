@@ -14,7 +14,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText, untranslated
+from axis.bilingual import BilingualText, localize, untranslated
 from axis.durable import replace_durably
 from axis.errors import AxisError, Lang
 from axis.formats.writing import create_workbook, write_csv, write_sheet
@@ -32,18 +32,18 @@ from axis.store.types import load_type_registry
 MAX_SHEET_ROWS: Final = 1_000_000
 #: The heading and the width of each column, in the order of the feed.
 _SHEET_COLUMNS: Final[Mapping[str, tuple[BilingualText, int]]] = {
-    "hour": (BilingualText(vi="Giờ bắt đầu (giờ Việt Nam)", en="Start of hour (Vietnam time)"), 20),
-    "level": (BilingualText(vi="Cấp", en="Level"), 14),
-    "office": (BilingualText(vi="Mã định danh", en="Office code"), 16),
-    "name": (BilingualText(vi="Cơ quan", en="Office"), 48),
-    "type": (BilingualText(vi="Loại thông điệp", en="Message type"), 26),
-    "sent": (BilingualText(vi="Gói tin được tiếp nhận", en="Packages accepted"), 13),
-    "refused": (BilingualText(vi="Gói tin bị từ chối", en="Packages refused"), 13),
-    "came": (BilingualText(vi="Lượt chuyển phát được tạo", en="Deliveries created"), 14),
-    "express": (BilingualText(vi="Khẩn hoặc trạng thái", en="Urgent or status"), 12),
-    "confirmed": (BilingualText(vi="Đã xác nhận", en="Confirmed"), 14),
-    "ended": (BilingualText(vi="Kết thúc, không xác nhận", en="Ended unconfirmed"), 16),
-    "waiting": (BilingualText(vi="Đang chờ", en="Pending"), 12),
+    "hour": (localize("Start of hour (Vietnam time)"), 20),
+    "level": (localize("Level"), 14),
+    "office": (localize("Office code"), 16),
+    "name": (localize("Office"), 48),
+    "type": (localize("Message type"), 26),
+    "sent": (localize("Packages accepted"), 13),
+    "refused": (localize("Packages refused"), 13),
+    "came": (localize("Deliveries created"), 14),
+    "express": (localize("Urgent or status"), 12),
+    "confirmed": (localize("Confirmed"), 14),
+    "ended": (localize("Ended unconfirmed"), 16),
+    "waiting": (localize("Pending"), 12),
 }
 
 
@@ -98,11 +98,9 @@ def write_statistics_file(
 
 def _describe_statistics(period: tuple[datetime, datetime], lang: Lang) -> list[str]:
     since, until = (f"{at.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}" for at in period)
-    if lang == "vi":
-        title, times = "Số liệu thống kê theo giờ", f"Từ {since} đến {until} (giờ Việt Nam, UTC+7)"
-    else:
-        title, times = "Hourly statistics", f"From {since} to {until} (Vietnam time, UTC+7)"
-    return [title, times]
+    title = localize("Hourly statistics")
+    times = localize("From {since} to {until} (Vietnam time, UTC+7)", since=since, until=until)
+    return [title.in_language(lang), times.in_language(lang)]
 
 
 def _iter_cells(engine: sa.Engine, rows: Iterable[Row], lang: Lang) -> Iterator[dict[str, object]]:
@@ -112,7 +110,7 @@ def _iter_cells(engine: sa.Engine, rows: Iterable[Row], lang: Lang) -> Iterator[
     @cache
     def name_type(name: str) -> str:
         known = types.named(name)
-        return getattr(known[0].name, lang) if known else name
+        return known[0].name.in_language(lang) if known else name
 
     for row in rows:
         hour = datetime.fromisoformat(row.hour).astimezone(VIETNAM_TIMEZONE)
@@ -133,7 +131,7 @@ def _write_workbook(
     omitted = ("office", "name") if by is StatisticsGrouping.LEVEL else ()
     columns = {name: column for name, column in _SHEET_COLUMNS.items() if name not in omitted}
     cells = ([row[name] for name in columns] for row in rows)
-    title = "Số liệu" if lang == "vi" else "Statistics"
+    title = localize("Statistics", context="report").in_language(lang)
     with create_workbook(str(path), constant_memory=True) as book:
         for number in count(1):
             first = list(islice(cells, 1))

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.directory.snapshot import Directory
 from axis.directory.systems import (
     NewSystem,
@@ -94,9 +94,11 @@ def offer_enrollments(
         records, rights = [], []
         for office_code, system_id in systems.items():
             office = check_enrollment_offer(directory, office_code, system_id, now)
-            text = BilingualText(
-                vi=f"{office.name} ({office.code}) được đăng ký kết nối qua hệ thống {system_id}.",
-                en=f"{office.name} ({office.code}) may enroll with the system {system_id}.",
+            text = localize(
+                "{name} ({code}) may enroll with the system {system_id}.",
+                name=office.name,
+                code=office.code,
+                system_id=system_id,
             )
             rights.append(_describe_step("new", text, office.office_id, system_id))
             records.append(
@@ -328,9 +330,8 @@ def reject_enrollment(
         found = lock_enrollment(connection, enrollment_id)
         if found is None:
             raise AxisError("enrollment.unknown")
-        text = BilingualText(
-            vi=f"Đăng ký kết nối của {found.office_code} bị từ chối.",
-            en=f"The enrollment of {found.office_code} is rejected.",
+        text = localize(
+            "The enrollment of {office_code} is rejected.", office_code=found.office_code
         )
         rights = [_describe_step("reject", text, found.office_id, None)]
         if found.token_id is not None:
