@@ -20,6 +20,7 @@ from adapters.agent.spool import AgentSpool, SpooledDelivery
 from adapters.client import Client, Delivery
 from adapters.client.errors import ProblemError
 from adapters.client.flows import list_attachments
+from axis.bilingual import localize
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.formats.sanitizing import to_single_line
 from axis.structs import prepare_struct_type
@@ -33,10 +34,7 @@ from axis.trust.attachments import (
 log = logging.getLogger(__name__)
 
 INFO_FILE_NAME: Final = "thong-tin.txt"
-_HEADINGS: Final = {
-    "vi": "Kết quả kiểm tra tệp đính kèm (do trục thực hiện):",
-    "en": "Attachment check (performed by the axis):",
-}
+_HEADING: Final = localize("Attachment check (performed by the axis):")
 _PENDING_KEY: Final = "pending attachment reports"
 _FIRST_WAIT_S: Final = 2.0
 #: A report that was pending this recently (s) is probably still pending.
@@ -131,7 +129,7 @@ class AttachmentNoteUpdater:
                 self._schedule_next_poll(delivery_id, is_final=False)
 
     def _format_heading(self) -> bytes:
-        return f"\r\n{_HEADINGS[self._lang]}\r\n".encode()
+        return f"\r\n{_HEADING.in_language(self._lang)}\r\n".encode()
 
     def _schedule_next_poll(self, delivery_id: str, *, is_final: bool) -> None:
         if is_final and delivery_id not in self._pending:

@@ -30,6 +30,7 @@ from adapters.agent.trust_refresh import refresh_own_trust
 from adapters.client.errors import get_message_and_hint
 from axis.addresses import redact_address, redact_refused_address
 from axis.background import BackgroundCall
+from axis.bilingual import BilingualText, localize
 from axis.errors import AxisError, Lang
 from axis.sections import URL_PATTERN
 from axis.trust.certificates import get_common_name
@@ -102,14 +103,13 @@ def _run_check(name: str, agent: AgentServices, lang: Lang) -> AgentCheckResult:
         if full := agent.places.explain_full_disk(error):
             return _build_failed_result(name, full, lang)
         reason = getattr(error, "strerror", None) or str(error)
-        text = _say(lang, f"lỗi đọc hoặc ghi dữ liệu: {reason}", reason)
+        problem = localize("{reason}", context="failed reading or writing", reason=reason)
         return AgentCheckResult(
-            check=name, outcome="wrong", text=text, codes=(type(error).__name__,)
+            check=name,
+            outcome="wrong",
+            text=problem.in_language(lang),
+            codes=(type(error).__name__,),
         )
-
-
-def _say(lang: Lang, vi: str, en: str) -> str:
-    return vi if lang == "vi" else en
 
 
 def _check_settings(agent: AgentServices, lang: Lang) -> AgentCheckResult:
@@ -127,12 +127,11 @@ def _check_folders(agent: AgentServices, lang: Lang) -> AgentCheckResult:
         write_file_atomically(probe, b"x")
         remove_path(probe)
     if len({path.stat().st_dev for path in (places.staging, places.inbox, places.sent)}) > 1:
-        vi = "inbox, sent và .agent phải nằm trên cùng một ổ đĩa"
-        text = _say(lang, vi, "inbox, sent and .agent must be on the same file system")
+        text = localize("inbox, sent and .agent must be on the same file system").in_language(lang)
         return AgentCheckResult(check="folders", outcome="wrong", text=text)
     free = shutil.disk_usage(places.home).free
     outcome: CheckOutcome = "ok" if free > MIN_FREE_BYTES else "warning"
-    text = _say(lang, "còn trống {} MiB", "{} MiB free").format(free // 1024**2)
+    text = localize("{} MiB free").in_language(lang).format(free // 1024**2)
     return AgentCheckResult(check="folders", outcome=outcome, text=text)
 
 
@@ -140,8 +139,9 @@ def _check_spool(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool:
         result = spool.check_integrity()
     outcome: CheckOutcome = "ok" if result == "ok" else "wrong"
-    text = _say(lang, "nguyên vẹn" if result == "ok" else f"dữ liệu bị hỏng: {result}", result)
-    return AgentCheckResult(check="spool", outcome=outcome, text=text)
+    damage = localize("{result}", context="damaged database", result=result)
+    text = localize("ok", context="intact database") if result == "ok" else damage
+    return AgentCheckResult(check="spool", outcome=outcome, text=text.in_language(lang))
 
 
 def _check_key(agent: AgentServices, lang: Lang) -> AgentCheckResult:
@@ -155,14 +155,14 @@ def _check_key(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     )
     text = f"{get_common_name(certificate.subject)}, {_describe_validity(left, lang)}"
     if login is not None:
-        text += _say(lang, "; USB token đang được cắm", "; the USB token is plugged in")
+        text += localize("; the USB token is plugged in").in_language(lang)
     return AgentCheckResult(check="key", outcome=outcome, text=text)
 
 
 def _describe_validity(left: timedelta, lang: Lang) -> str:
     if left < timedelta(0):
-        return _say(lang, "đã hết hạn", "expired")
-    return _say(lang, "còn hiệu lực {} ngày", "valid for {} more days").format(left.days)
+        return localize("expired", context="validity").in_language(lang)
+    return localize("valid for {} more days").in_language(lang).format(left.days)
 
 
 def _check_trust_store(agent: AgentServices, lang: Lang) -> AgentCheckResult:
@@ -177,7 +177,7 @@ def _check_trust_store(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     material = load_trust_material(folder)
     # Check our own certificate as our receivers do: its path and fresh revocation lists.
     get_path_validator(material).judge(agent.certificate, datetime.now(UTC))
-    text = _say(lang, "{} chứng thư số gốc, {} danh sách thu hồi", "{} trust anchors, {} CRLs")
+    text = localize("{} trust anchors, {} CRLs").in_language(lang)
     text = text.format(len(material.anchors), len(material.crls))
     if failure is not None:
         return _build_warning("trust", text, failure, lang)
@@ -189,15 +189,19 @@ def _check_api_access(agent: AgentServices, lang: Lang) -> AgentCheckResult:
         me = client.me()
     missing = {"send", "receive"} - set(me.scopes)
     if missing:
-        lacks = _say(lang, "mã truy cập thiếu quyền", "the access token is missing required scopes")
+        lacks = localize("the access token is missing required scopes").in_language(lang)
         text = f"{me.system_id}: {lacks}: {', '.join(sorted(missing))}"
         return AgentCheckResult(check="axis", outcome="wrong", text=text)
-    text = f"{me.system_id}: {_say(lang, 'được gửi và nhận văn bản', ', '.join(me.scopes))}"
+    # The names of the scopes are English words, so only the Vietnamese text is a sentence.
+    rights = BilingualText(
+        en=", ".join(me.scopes), vi=localize("may send and receive documents").vi
+    )
+    text = f"{me.system_id}: {rights.in_language(lang)}"
     if me.expires_at is None:
         return AgentCheckResult(check="axis", outcome="ok", text=text)
     left = me.expires_at - datetime.now(UTC)
     outcome: CheckOutcome = "ok" if left > EXPIRY_WARNING_PERIOD else "warning"
-    text += _say(lang, "; mã truy cập ", "; the access token is ") + _describe_validity(left, lang)
+    text += localize("; the access token is ").in_language(lang) + _describe_validity(left, lang)
     return AgentCheckResult(check="axis", outcome=outcome, text=text)
 
 
@@ -209,18 +213,19 @@ def _check_clock_skew(agent: AgentServices, lang: Lang) -> AgentCheckResult:
             date = http.get("/v1/me").headers.get("date", "")
         server_time = email.utils.parsedate_to_datetime(date)
     except (httpx.HTTPError, ValueError, TypeError):
-        text = _say(lang, "không đọc được giờ của Trục", "could not read the time from the axis")
+        text = localize("could not read the time from the axis").in_language(lang)
         return AgentCheckResult(check="clock", outcome="warning", text=text)
     skew = abs(datetime.now(UTC) - server_time)
     outcome: CheckOutcome = "ok" if skew < MAX_CLOCK_SKEW else "wrong"
-    text = _say(lang, "lệch {:.0f} giây so với Trục", "differs from the axis by {:.0f} s")
+    text = localize("differs from the axis by {:.0f} s").in_language(lang)
     return AgentCheckResult(check="clock", outcome=outcome, text=text.format(skew.total_seconds()))
 
 
 def _check_ledger(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool, agent.create_client(spool, patience_s=_PATIENCE_S) as client:
         checkpoint = client.checkpoint()
-    text = f"{checkpoint.origin}: {checkpoint.size} {_say(lang, 'bản ghi', 'entries')}"
+    size = localize("{size} entries", size=checkpoint.size).in_language(lang)
+    text = f"{checkpoint.origin}: {size}"
     return AgentCheckResult(check="log", outcome="ok", text=text)
 
 
@@ -233,11 +238,10 @@ def _check_backlog(agent: AgentServices, lang: Lang) -> AgentCheckResult:
         deliveries.get(state, 0)
         for state in ("known", "kept", "shown", "agreed", "declined", "confirmed")
     )
-    vi = "{} chờ gửi, {} chờ nhận, {} không xác thực được"
-    text = _say(lang, vi, "{} pending outgoing, {} pending incoming, {} failed verification")
-    text = text.format(open_, unfinished, suspect)
+    template = localize("{} pending outgoing, {} pending incoming, {} failed verification")
+    text = template.in_language(lang).format(open_, unfinished, suspect)
     if offered := deliveries.get("offered", 0):
-        text += f", {offered} " + _say(lang, "chờ eOffice lấy về", "waiting for the eOffice system")
+        text += f", {offered} " + localize("waiting for the eOffice system").in_language(lang)
     return AgentCheckResult(check="waiting", outcome="warning" if suspect else "ok", text=text)
 
 
@@ -245,8 +249,8 @@ def _check_outbox_files(agent: AgentServices, lang: Lang) -> AgentCheckResult:
     with agent.open_spool() as spool:
         _, blocked = list_unsent_items(agent.places, spool)
     counts = count_folder_entries(agent.places)
-    text = _say(lang, "số mục trong từng thư mục: ", "")
-    text += ", ".join(f"{name} {count}" for name, count in counts.items())
+    listed = ", ".join(f"{name} {count}" for name, count in counts.items())
+    text = localize("{counts}", context="entries in each folder", counts=listed).in_language(lang)
     if not blocked:
         return AgentCheckResult(check="files", outcome="ok", text=text)
     return _build_warning("files", text, blocked[0].error, lang)
@@ -262,7 +266,7 @@ def _check_backup(agent: AgentServices, lang: Lang) -> AgentCheckResult:
         return AgentCheckResult(
             check="backup", outcome="warning", text=text, hint=hint, codes=codes
         )
-    off = _say(lang, "đã tắt", "switched off")
+    off = localize("switched off").in_language(lang)
     text = f"{state.folder}: {state.made_at:%d/%m/%Y %H:%M}" if state.made_at else off
     return AgentCheckResult(check="backup", outcome="ok", text=text)
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final, NamedTuple
 
+from axis.bilingual import BilingualText, localize
 from axis.errors import Lang
 from axis.formats.sanitizing import to_single_line
 from axis.formats.unicode import normalize_unicode
@@ -18,29 +19,16 @@ _BLANK: Final = "." * 12
 #: These limits, in characters, keep the cover on one page.
 _MAX_OFFICE_NAME, _MAX_COVER_NUMBER = 250, 50
 
-_LABELS: Final[dict[Lang, dict[str, str]]] = {
-    "vi": {
-        "incoming": "Sổ đăng ký văn bản đến",
-        "outgoing": "Sổ đăng ký văn bản đi",
-        "cover": "Bìa sổ",
-        "year": "Năm: {}",
-        "period": "Từ ngày {} đến ngày {}",
-        "numbers": "Từ số {} đến số {}",
-        "volume": "Quyển số: {}",
-        "empty": "Không có văn bản nào được đăng ký trong khoảng thời gian này.",
-        "continued": "(tiếp theo)",
-    },
-    "en": {
-        "incoming": "Register of incoming documents",
-        "outgoing": "Register of outgoing documents",
-        "cover": "Cover",
-        "year": "Year: {}",
-        "period": "From {} to {}",
-        "numbers": "From number {} to number {}",
-        "volume": "Volume: {}",
-        "empty": "No documents were registered in this period.",
-        "continued": "(continued)",
-    },
+_LABELS: Final = {
+    "incoming": localize("Register of incoming documents"),
+    "outgoing": localize("Register of outgoing documents"),
+    "cover": localize("Cover"),
+    "year": localize("Year: {}"),
+    "period": localize("From {} to {}"),
+    "numbers": localize("From number {} to number {}"),
+    "volume": localize("Volume: {}"),
+    "empty": localize("No documents were registered in this period."),
+    "continued": localize("(continued)"),
 }
 
 
@@ -53,6 +41,12 @@ class RegisterColumn(NamedTuple):
     is_centred: bool = False
 
 
+def _define_column(
+    heading: BilingualText, width_mm: int, is_centred: bool = False
+) -> RegisterColumn:
+    return RegisterColumn(heading.vi, heading.en, width_mm, is_centred)
+
+
 class CoverLine(NamedTuple):
     """A centred paragraph on the cover."""
 
@@ -63,28 +57,28 @@ class CoverLine(NamedTuple):
 
 
 INCOMING_COLUMNS: Final = (
-    RegisterColumn("Ngày đến", "Date of arrival", 20, is_centred=True),
-    RegisterColumn("Số đến", "Incoming number", 17, is_centred=True),
-    RegisterColumn("Tác giả", "Author", 34),
-    RegisterColumn("Số, ký hiệu văn bản", "Document number", 29),
-    RegisterColumn("Ngày tháng văn bản", "Date of issue", 20, is_centred=True),
-    RegisterColumn("Tên loại và trích yếu nội dung văn bản", "Type and subject", 63),
-    RegisterColumn("Đơn vị hoặc người nhận", "Receiving unit or person", 28),
-    RegisterColumn("Ngày chuyển", "Date forwarded", 20, is_centred=True),
-    RegisterColumn("Ký nhận", "Signature on receipt", 18),
-    RegisterColumn("Ghi chú", "Remarks", 24),
+    _define_column(localize("Date of arrival"), 20, is_centred=True),
+    _define_column(localize("Incoming number"), 17, is_centred=True),
+    _define_column(localize("Author"), 34),
+    _define_column(localize("Document number", context="register"), 29),
+    _define_column(localize("Date of issue"), 20, is_centred=True),
+    _define_column(localize("Type and subject"), 63),
+    _define_column(localize("Receiving unit or person"), 28),
+    _define_column(localize("Date forwarded"), 20, is_centred=True),
+    _define_column(localize("Signature on receipt"), 18),
+    _define_column(localize("Remarks"), 24),
 )
 OUTGOING_COLUMNS: Final = (
-    RegisterColumn("Số, ký hiệu văn bản", "Document number", 29),
-    RegisterColumn("Ngày tháng văn bản", "Date of issue", 20, is_centred=True),
-    RegisterColumn("Tên loại và trích yếu nội dung văn bản", "Type and subject", 58),
-    RegisterColumn("Người ký", "Signer", 26),
-    RegisterColumn("Nơi nhận văn bản", "Recipients", 44),
-    RegisterColumn("Đơn vị, người nhận bản lưu", "Holder of the file copy", 21),
-    RegisterColumn("Số lượng bản", "Copies", 13, is_centred=True),
-    RegisterColumn("Ngày chuyển", "Date sent", 20, is_centred=True),
-    RegisterColumn("Ký nhận", "Signature on receipt", 18),
-    RegisterColumn("Ghi chú", "Remarks", 24),
+    _define_column(localize("Document number", context="register"), 29),
+    _define_column(localize("Date of issue"), 20, is_centred=True),
+    _define_column(localize("Type and subject"), 58),
+    _define_column(localize("Signer"), 26),
+    _define_column(localize("Recipients", context="register"), 44),
+    _define_column(localize("Holder of the file copy"), 21),
+    _define_column(localize("Copies"), 13, is_centred=True),
+    _define_column(localize("Date sent"), 20, is_centred=True),
+    _define_column(localize("Signature on receipt"), 18),
+    _define_column(localize("Remarks"), 24),
 )
 
 
@@ -102,7 +96,7 @@ class RegisterLayout:
 
     def format_label(self, key: str, *values: object) -> str:
         """Return a fixed text in the register's language."""
-        return _LABELS[self.lang][key].format(*values)
+        return _LABELS[key].in_language(self.lang).format(*values)
 
     @property
     def title(self) -> str:
@@ -122,7 +116,7 @@ class RegisterLayout:
     @property
     def headings(self) -> list[str]:
         """The headings of the columns."""
-        return [column.vi if self.lang == "vi" else column.en for column in self.columns]
+        return [getattr(column, self.lang) for column in self.columns]
 
     def build_cover(self, first: RegisterCell, last: RegisterCell) -> list[CoverLine]:
         """Return the cover, given the numbers of the first and the last document.

@@ -9,7 +9,7 @@ from adapters.agent.register import RegisterEntry
 from adapters.agent.spool import SendJob, StaffNote
 from adapters.client.redirection import ProvenRedirection
 from adapters.client.values import RecipientStatus, Submission
-from axis.bilingual import BilingualText, VietnameseFirstText, untranslated
+from axis.bilingual import BilingualText, VietnameseFirstText, localize, untranslated
 from axis.delivery.labels import DELIVERY_STATE_LABELS
 from axis.delivery.national.doubts import DELIVERY_DOUBTS
 from axis.delivery.transport.causes import DELIVERY_CAUSES, OUTCOME_CAUSES
@@ -30,114 +30,61 @@ from axis.services.status.outcome import describe_serialized_state
 from axis.trust.values import VerifiedSignature
 from axis.trust.weaknesses import explain_weakness, mark_sender
 
-_LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
-    "vi": {
-        "sent": "Trục đã tiếp nhận văn bản.",
-        "refused": "KHÔNG gửi được văn bản.",
-        "undelivered": "Trục đã tiếp nhận văn bản nhưng KHÔNG chuyển được tới các nơi nhận "
-        "dưới đây.",
-        "lost": "Trục đã tiếp nhận nhưng sau đó bị MẤT gói tin này.",
-        "unreported": "KHÔNG gửi được trạng thái xử lý này.",
-        "waiting": "Văn bản CHƯA được gửi. Tệp thông báo này sẽ tự động bị xóa sau khi gửi xong.",
-        "suspect": "KHÔNG sử dụng văn bản này vì không xác thực được nguồn gốc hoặc nơi nhận "
-        "của văn "
-        "bản.",
-        "reason": "Lý do",
-        "next": "Cách xử lý",
-        "more": "Lỗi khác",
-        "code": "Mã lỗi",
-        "package": "Mã gói tin",
-        "job": "Mã lượt gửi",
-        "at": "Thời điểm",
-        "sha256": "SHA-256",
-        "to": "Nơi nhận",
-        "outcome": "Tình trạng văn bản",
-        "recipient": "Tại nơi nhận",
-        "from": "Nơi gửi",
-        "sign": "Số, ký hiệu",
-        "number": "Số đến",
-        "date": "Ngày ban hành",
-        "subject": "Trích yếu",
-        "due": "Hạn xử lý",
-        "priority": "Độ khẩn",
-        "files": "Tệp đính kèm",
-        "signed": "Chứng thư số dùng để ký",
-        "weak": "Chữ ký số không đủ an toàn hoặc chưa ký số",
-        "note": "LƯU Ý",
-        "reopened": "Văn bản này đã đến trước đây và nay được chuyển lại. Hãy xử lý văn bản trong "
-        "thư mục này. Nếu cơ quan đã trả lại hoặc đã đồng ý thu hồi văn bản, cần tiếp nhận lại.",
-        "delivery": "Mã lượt chuyển phát",
-        "status": "Trạng thái xử lý",
-        "said": "Nội dung",
-        "receipt": "Biên nhận được lưu trong các tệp .tlog-proof. Để kiểm tra biên nhận, "
-        "dùng lệnh: "
-        "axis receipt verify",
-        "report": "Để phản hồi trạng thái xử lý, hãy tạo trong thư mục này một tệp có tên là mã "
-        "trạng thái, ví dụ 03.txt.",
-    },
-    "en": {
-        "sent": "The axis has accepted the document.",
-        "refused": "The document was NOT sent.",
-        "undelivered": "The axis accepted the document but did NOT deliver it to the "
-        "recipients below.",
-        "lost": "The axis accepted this package but has LOST it since.",
-        "unreported": "This status report was NOT sent.",
-        "waiting": "The document has NOT been sent yet. This file is deleted automatically "
-        "once the "
-        "document is sent.",
-        "suspect": "Do NOT use this document. Its origin or its recipient could not be verified.",
-        "reason": "Reason",
-        "next": "Next step",
-        "more": "Additional error",
-        "code": "Code",
-        "package": "Package",
-        "job": "Submission",
-        "at": "Time",
-        "sha256": "SHA-256",
-        "to": "To",
-        "from": "From",
-        "sign": "Document number",
-        "number": "Incoming number",
-        "date": "Date",
-        "subject": "Subject",
-        "outcome": "State of the document",
-        "recipient": "At the recipient",
-        "due": "Due",
-        "priority": "Priority",
-        "files": "Attachments",
-        "signed": "Signing certificate",
-        "weak": "Weak or missing signature",
-        "note": "NOTE",
-        "reopened": "This document has been delivered again. Continue your work in this folder. If "
-        "the office had returned it or agreed to its recall, it must be registered again.",
-        "delivery": "Delivery",
-        "status": "Status",
-        "said": "Text",
-        "receipt": "The receipts are in the .tlog-proof files. To verify them, run: axis receipt "
-        "verify",
-        "report": "To report a status, create a file in this folder named after the status code, "
-        "such as 03.txt.",
-    },
+_LABELS: Final = {
+    "sent": localize("The axis has accepted the document."),
+    "refused": localize("The document was NOT sent."),
+    "undelivered": localize(
+        "The axis accepted the document but did NOT deliver it to the recipients below."
+    ),
+    "lost": localize("The axis accepted this package but has LOST it since."),
+    "unreported": localize("This status report was NOT sent."),
+    "waiting": localize(
+        "The document has NOT been sent yet. This file is deleted automatically once the document "
+        "is sent."
+    ),
+    "suspect": localize(
+        "Do NOT use this document. Its origin or its recipient could not be verified."
+    ),
+    "reason": localize("Reason"),
+    "next": localize("Next step"),
+    "more": localize("Additional error"),
+    "code": localize("Code", context="error code"),
+    "package": localize("Package"),
+    "job": localize("Submission", context="read back from existing notes"),
+    "at": localize("Time"),
+    "sha256": untranslated("SHA-256"),
+    "to": localize("To", context="recipient"),
+    "outcome": localize("State of the document"),
+    "recipient": localize("At the recipient"),
+    "from": localize("From", context="sender"),
+    "sign": localize("Document number"),
+    "number": localize("Incoming number"),
+    "date": localize("Date", context="note for staff"),
+    "subject": localize("Subject"),
+    "due": localize("Due"),
+    "priority": localize("Priority"),
+    "files": localize("Attachments"),
+    "signed": localize("Signing certificate"),
+    "weak": localize("Weak or missing signature", context="read back from existing notes"),
+    "note": localize("NOTE"),
+    "reopened": localize(
+        "This document has been delivered again. Continue your work in this folder. If the office "
+        "had returned it or agreed to its recall, it must be registered again."
+    ),
+    "delivery": localize("Delivery", context="read back from existing notes"),
+    "status": localize("Status"),
+    "said": localize("Text"),
+    "receipt": localize(
+        "The receipts are in the .tlog-proof files. To verify them, run: axis receipt verify"
+    ),
+    "report": localize(
+        "To report a status, create a file in this folder named after the status code, such as "
+        "03.txt."
+    ),
 }
 
 #: A form for staff to fill in. Lines that start with # are comments.
-_FORM_TEMPLATES: Final[Mapping[Lang, str]] = {
-    "vi": """\
-# CHƯA GỬI: {reason}.
-# Để gửi văn bản, hãy điền thông tin vào giữa hai dấu "" ở cả 5 mục dưới đây rồi lưu tệp (Ctrl+S).
-
-# Mã định danh của cơ quan nhận, ví dụ ["H41.12"]; nếu có nhiều nơi nhận: ["H41.12", "H41.13"]
-# (xem mã ở dòng "Nơi gửi" trong thong-tin.txt của văn bản đến từ cơ quan đó, hoặc hỏi cán bộ CNTT)
-recipients = [""]
-# Số và ký hiệu của văn bản, ví dụ "15" và "BC-UBND"
-number = ""
-notation = ""
-# Trích yếu
-subject = ""
-# Họ tên người ký
-signer = ""
-""",
-    "en": """\
+_FORM_TEMPLATE: Final = localize("""\
 # NOT SENT YET: {reason}.
 # To send the document, fill in all 5 fields below between the quotes and save this file (Ctrl+S).
 
@@ -151,35 +98,34 @@ notation = ""
 subject = ""
 # Full name of the signer
 signer = ""
-""",
-}
+""")
 
-#: The verb for each kind of change to an earlier document, in English and Vietnamese.
+#: The verb for each kind of change to an earlier document.
 _CHANGE_VERBS: Final = {
-    BusinessType.RECALL: BilingualText(en="recalls", vi="thu hồi"),
-    BusinessType.UPDATE: BilingualText(en="changes", vi="cập nhật"),
-    BusinessType.REPLACE: BilingualText(en="replaces", vi="thay thế"),
+    BusinessType.RECALL: localize("recalls"),
+    BusinessType.UPDATE: localize("changes"),
+    BusinessType.REPLACE: localize("replaces"),
 }
 
 #: The names of the packages that can overtake an earlier one, by their action.
 _LATER_PACKAGES: Final = {
-    "recall": BilingualText(en="a RECALL", vi="yêu cầu THU HỒI"),
-    "update": BilingualText(en="an UPDATE", vi="bản CẬP NHẬT"),
-    "replace": BilingualText(en="a REPLACEMENT", vi="văn bản THAY THẾ"),
-    "new": BilingualText(en="a NEW COPY", vi="bản GỬI LẠI"),
+    "recall": localize("a RECALL"),
+    "update": localize("an UPDATE"),
+    "replace": localize("a REPLACEMENT"),
+    "new": localize("a NEW COPY"),
 }
 
 #: The status codes of QCVN 102 in words.
 STATUS_DESCRIPTIONS: Final[Mapping[str, BilingualText]] = {
-    "01": VietnameseFirstText(vi="đã đến", en="arrived"),
-    "02": VietnameseFirstText(vi="từ chối tiếp nhận", en="refused"),
-    "03": VietnameseFirstText(vi="đã tiếp nhận, vào sổ", en="registered"),
-    "04": VietnameseFirstText(vi="đã phân công xử lý", en="assigned"),
-    "05": VietnameseFirstText(vi="đang xử lý", en="in progress"),
-    "06": VietnameseFirstText(vi="đã hoàn thành", en="completed"),
-    "13": VietnameseFirstText(vi="yêu cầu lấy lại", en="recall requested"),
-    "15": VietnameseFirstText(vi="đồng ý cập nhật, lấy lại", en="update or recall accepted"),
-    "16": VietnameseFirstText(vi="từ chối cập nhật, lấy lại", en="update or recall refused"),
+    "01": VietnameseFirstText.from_text(localize("arrived")),
+    "02": VietnameseFirstText.from_text(localize("refused", context="business status")),
+    "03": VietnameseFirstText.from_text(localize("registered", context="note for staff")),
+    "04": VietnameseFirstText.from_text(localize("assigned")),
+    "05": VietnameseFirstText.from_text(localize("in progress")),
+    "06": VietnameseFirstText.from_text(localize("completed")),
+    "13": VietnameseFirstText.from_text(localize("recall requested")),
+    "15": VietnameseFirstText.from_text(localize("update or recall accepted")),
+    "16": VietnameseFirstText.from_text(localize("update or recall refused")),
 }
 
 
@@ -239,7 +185,7 @@ def render_refusal_note(
 
 def render_blank_form(told: StaffNote, lang: Lang) -> bytes:
     """Render a blank form that asks staff for the missing document details."""
-    text = _FORM_TEMPLATES[lang].format(reason=to_single_line(told.text))
+    text = _FORM_TEMPLATE.in_language(lang).format(reason=to_single_line(told.text))
     return f"\ufeff{text}".replace("\n", "\r\n").encode()
 
 
@@ -306,7 +252,7 @@ def render_received_note(
         ("weak", str(signature.weak) if signature.weak else None),
     ]
     if is_reopened:
-        lines.insert(0, ("note", _LABELS[lang]["reopened"]))
+        lines.insert(0, ("note", _LABELS["reopened"].in_language(lang)))
     if instead is not None:
         lines.insert(0, ("note", describe_redirection(instead, lang)))
     return _render_note(None, [("note", warning), *lines], lang, end=end)
@@ -320,13 +266,12 @@ def describe_late_arrival(overtaking: Sequence[RegisterEntry], lang: Lang) -> st
         + f"{format_vietnam_time(each.at.isoformat(), lang)})"
         for each in overtaking
     )
-    return names and (
-        f"Văn bản này đến muộn và có thể KHÔNG còn hiệu lực. Sau văn bản này, nơi gửi đã gửi "
-        f"{names}. Hãy xem các nội dung đó trước khi xử lý."
-        if lang == "vi"
-        else "This document arrived late and may NO LONGER be current. The sender followed it with "
-        f"{names}. Read the later items before you act on it."
+    warning = localize(
+        "This document arrived late and may NO LONGER be current. The sender followed it with "
+        "{names}. Read the later items before you act on it.",
+        names=names,
     )
+    return warning.in_language(lang) if names else ""
 
 
 def render_warning_note(warning: str, lang: Lang) -> bytes:
@@ -336,7 +281,7 @@ def render_warning_note(warning: str, lang: Lang) -> bytes:
 
 def read_noted_weakness(note: bytes) -> str:
     """Return the weakness that a text of :func:`render_received_note` states, or an empty text."""
-    labels = {words["weak"] for words in _LABELS.values()}
+    labels = _LABELS["weak"].en, _LABELS["weak"].vi
     lines = (line.partition(": ") for line in note.decode(errors="replace").splitlines())
     return next((value for label, _, value in lines if label in labels), "")
 
@@ -345,15 +290,14 @@ def _describe_change_request(business: BusinessInfo, lang: Lang) -> str:
     """Explain to staff how to handle a sender's request to change an earlier document."""
     named = business.document_id, *(each.document_id for each in business.replacements)
     documents = ", ".join(str(each) for each in named if each) or "–"
-    vi = lang == "vi"
     verb = _CHANGE_VERBS[business.doc_type].in_language(lang)
-    return (
-        f"Nơi gửi {verb} văn bản {documents} (lý do: {business.reason or '–'}). Để phản "
-        "hồi, hãy tạo tệp 15.txt (đồng ý) hoặc 16.txt (từ chối) trong thư mục này."
-        if vi
-        else f"The sender {verb} document {documents} (reason: {business.reason or '–'}). To "
-        "respond, create a file named 15.txt (accept) or 16.txt (refuse) in this folder."
-    )
+    return localize(
+        "The sender {verb} document {documents} (reason: {reason}). To respond, create a file "
+        "named 15.txt (accept) or 16.txt (refuse) in this folder.",
+        verb=verb,
+        documents=documents,
+        reason=business.reason or "–",
+    ).in_language(lang)
 
 
 def _format_priority(priority: int, lang: Lang) -> str | None:
@@ -364,43 +308,37 @@ def _format_priority(priority: int, lang: Lang) -> str | None:
 
 def describe_redirection(instead: ProvenRedirection, lang: Lang) -> str:
     """Explain why this office has received a package that names another recipient."""
-    vi = lang == "vi"
     if instead.receiver == RECEIVER_ADDED and not instead.is_redirected:
-        return (
-            f"Nơi gửi đã cập nhật văn bản để bổ sung nơi nhận {instead.written}. Việc bổ "
-            f"sung được ghi vào sổ cái của Trục lúc {instead.at}."
-            if vi
-            else f"The sender added {instead.written} as a recipient in an update. The axis "
-            f"recorded this in its ledger at {instead.at}."
-        )
+        return localize(
+            "The sender added {written} as a recipient in an update. The axis recorded this in "
+            "its ledger at {at}.",
+            written=instead.written,
+            at=instead.at,
+        ).in_language(lang)
     if instead.receiver == RECEIVER_HOLDER and not instead.is_redirected:
-        return (
-            f"Gói tin này liên quan đến một văn bản mà cơ quan {instead.written} đã nhận. "
-            f"Thông tin này được ghi vào sổ cái của Trục lúc {instead.at}."
-            if vi
-            else f"This package refers to a document that {instead.written} has already "
-            f"received. The axis recorded this in its ledger at {instead.at}."
-        )
+        return localize(
+            "This package refers to a document that {written} has already received. The axis "
+            "recorded this in its ledger at {at}.",
+            written=instead.written,
+            at=instead.at,
+        ).in_language(lang)
     if not instead.is_redirected:
-        return (
-            f"Văn bản ghi nơi nhận là {instead.written}. Theo danh mục cơ quan của Trục, cơ "
-            f"quan {instead.served} hiện nhận văn bản thay cho nơi nhận này. Thông tin này "
-            f"được ghi vào sổ cái của Trục lúc {instead.at}."
-            if vi
-            else f"The document is addressed to {instead.written}. According to the directory, "
-            f"{instead.served} now receives that office's documents. The axis recorded this "
-            f"in its ledger at {instead.at}."
-        )
-    why = f"; {'lý do' if vi else 'reason'}: {instead.why}" if instead.why else ""
-    return (
-        f"Văn bản ghi nơi nhận là {instead.written}. Đơn vị vận hành Trục đã chuyển hướng "
-        f"văn bản tới {instead.served} lúc {instead.at}{why}. Việc chuyển hướng đã được ghi "
-        "vào sổ cái của Trục."
-        if vi
-        else f"The document is addressed to {instead.written}. The axis operator redirected it "
-        f"to {instead.served} at {instead.at}{why}. The redirection is recorded in the "
-        "ledger."
-    )
+        return localize(
+            "The document is addressed to {written}. According to the directory, {served} now "
+            "receives that office's documents. The axis recorded this in its ledger at {at}.",
+            written=instead.written,
+            served=instead.served,
+            at=instead.at,
+        ).in_language(lang)
+    why = localize("; reason: {why}", why=instead.why) if instead.why else ""
+    return localize(
+        "The document is addressed to {written}. The axis operator redirected it to {served} at "
+        "{at}{why}. The redirection is recorded in the ledger.",
+        written=instead.written,
+        served=instead.served,
+        at=instead.at,
+        why=why,
+    ).in_language(lang)
 
 
 def format_status_code(code: str, lang: Lang) -> str:
@@ -410,7 +348,7 @@ def format_status_code(code: str, lang: Lang) -> str:
 
 def render_reported_note(code: str, number: int | None, lang: Lang) -> bytes:
     """Render the text that confirms a sent status, with the document's incoming number if any."""
-    line = f"\r\n{_LABELS[lang]['number']}: {number}" if number else ""
+    line = f"\r\n{_LABELS['number'].in_language(lang)}: {number}" if number else ""
     return f"\ufeff{format_status_code(code, lang)}{line}".encode()
 
 
@@ -474,10 +412,13 @@ def _render_note(
     *,
     end: str | None = None,
 ) -> bytes:
-    words = _LABELS[lang]
-    parts = [words[head]] if head else []
-    parts += [f"{words[key]}: {to_single_line(value)}" for key, value in lines if value]
+    parts = [_LABELS[head].in_language(lang)] if head else []
+    parts += [
+        f"{_LABELS[key].in_language(lang)}: {to_single_line(value)}"
+        for key, value in lines
+        if value
+    ]
     if end:
-        parts.append(words[end])
+        parts.append(_LABELS[end].in_language(lang))
     # Notepad needs the byte order mark and CRLF.
     return ("\ufeff" + "\r\n".join(parts) + "\r\n").encode()

@@ -36,6 +36,7 @@ from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, StaffNote
 from adapters.client import Client, Receipt
 from adapters.client.errors import ProblemError
 from adapters.client.values import RecipientStatus, Submission
+from axis.bilingual import localize
 from axis.delivery.transport.states import FINAL_STATES, DeliveryState
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError, Lang
@@ -103,7 +104,8 @@ def describe_package(spool: AgentSpool, job: SendJob, lang: Lang) -> str:
     sign = entry.summary.sign if entry else ""
     if job.report_of is None:
         return sign or job.name
-    return f"{'trạng thái' if lang == 'vi' else 'status'} {job.name} [{sign or job.report_of}]"
+    noun = localize("status", context="package").in_language(lang)
+    return f"{noun} {job.name} [{sign or job.report_of}]"
 
 
 def name_receipts(receipts: Sequence[Receipt], folder: Path | None = None) -> dict[str, bytes]:

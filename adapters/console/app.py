@@ -37,8 +37,9 @@ from adapters.gateway.refusals import as_refusal
 from adapters.web.files import serve_static_file
 from adapters.web.response import ConsoleResponse, FileDownload, redirect
 from adapters.web.uploads import parse_form_fields, read_form, read_form_with_files
+from axis.bilingual import parse_language
 from axis.delivery.visibility import DocumentAccess
-from axis.errors import AxisError, FaultCategory, Lang
+from axis.errors import AxisError, FaultCategory
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import record_access
 from axis.services.accounts.errors import SessionExpiredError
@@ -165,7 +166,7 @@ class ConsoleApp:
             method=scope["method"],
             path=path,
             now=self._installation.now(),
-            lang="en" if cookies.get(LANG_COOKIE) == "en" else "vi",
+            lang=parse_language(cookies.get(LANG_COOKIE)),
             address=get_client_address(scope),
             secure=scope.get("scheme") == "https" or settings.url.startswith("https:"),
             cookies=cookies,
@@ -260,7 +261,7 @@ class ConsoleApp:
 
     def _switch_language(self, request: ConsoleRequest) -> ConsoleResponse:
         """Store the chosen language in a cookie and redirect to the same page."""
-        lang: Lang = "en" if request.query["lang"][-1] == "en" else "vi"
+        lang = parse_language(request.query["lang"][-1])
         language_cookie = request.build_cookie(LANG_COOKIE, lang, lives_s=_YEAR_S)
         return redirect(request.here(), language_cookie)
 

@@ -53,9 +53,9 @@ def describe_arguments(
     known = {name: request.say(text) for name in arguments if (text := find_argument_label(name))}
     known |= {field.name: request.say(field.label) for field in (form.fields if form else ())}
     if command.startswith(("cert", "system certificate")):
-        known["digest"] = request.say("Chứng thư số", "Certificate")
+        known["digest"] = request.say("Certificate")
     if command.startswith("alert"):
-        known["code"] = request.say("Cảnh báo", "Alert")
+        known["code"] = request.say("Alert")
     described = []
     for name, value in list_shown_arguments(arguments).items():
         values = value if isinstance(value, list) else [value]
@@ -95,4 +95,4 @@ def _name_value(request: ConsoleRequest, name: str, value: Any) -> str:
             ids = {b.office_id for b in each.bindings if within is None or b.office_id in within}
             offices = map(make_office_lookup_by_id(directory, request.now), sorted(ids)[:10])
             return f"{', '.join(map(str, offices)) or get_common_name(each.subject)}, {text[:12]}…"
-    return request.say("có", "yes") if value is True else text
+    return request.say("yes") if value is True else text

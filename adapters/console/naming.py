@@ -59,7 +59,7 @@ def make_visible_office_lookup(
     """Return a lookup by office id that does not name the offices outside the user's province."""
     name, scope = make_office_lookup_by_id(directory, at), visit.scope
     current = get_current_directory(visit)
-    hidden = OfficeLabel(visit.say("cơ quan ngoài tỉnh", "an office outside the province"), "")
+    hidden = OfficeLabel(visit.say("an office outside the province"), "")
 
     def name_if_visible(office_id: str) -> OfficeLabel:
         # An office that the current directory lacks is one that the user is adding.

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from adapters.console.request import ConsoleRequest
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.errors import Lang, Refusal, load_error_catalogue
 
 
@@ -26,87 +26,65 @@ class NextStepLink(NamedTuple):
 
 
 _FIND_OFFICE_STEP: Final = _NextStepTemplate(
-    BilingualText(
-        vi="Tìm cơ quan theo tên hoặc mã định danh", en="Find the office by name or code"
-    ),
+    localize("Find the office by name or code"),
     "/offices",
     "q",
     "code",
 )
-_SHOW_SYSTEMS_STEP: Final = _NextStepTemplate(
-    BilingualText(vi="Xem danh sách hệ thống", en="View systems"), "/systems"
-)
+_SHOW_SYSTEMS_STEP: Final = _NextStepTemplate(localize("View systems"), "/systems")
 _MOVE_OFFICE_STEP: Final = _NextStepTemplate(
-    BilingualText(vi="Chuyển một cơ quan về Trục này", en="Move an office to this axis"),
+    localize("Move an office to this axis"),
     "/admin/peer/move",
 )
-_SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(
-    BilingualText(vi="Xem danh sách chứng thư số", en="View certificates"), "/certificates"
-)
+_SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(localize("View certificates"), "/certificates")
 
 _LINK_ALERTS: Final = (
     *("delayed", "down", "further-failure", "held", "offices", "policy"),
     *("refused", "undelivered", "unlisted"),
 )
-_REVOKE_CHANGE_TEXTS: Final = BilingualText(
-    vi="Mở trang của cơ quan để xem lịch sử và hủy thay đổi trước đó",
-    en="Open the office to see its history and revoke the other change",
+_REVOKE_CHANGE_TEXTS: Final = localize(
+    "Open the office to see its history and revoke the other change"
 )
 
 _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
     "directory.already-closed": _NextStepTemplate(_REVOKE_CHANGE_TEXTS, "/offices", "q", "code"),
     "directory.change-unknown": _NextStepTemplate(
-        BilingualText(
-            vi="Tìm số của thay đổi trong lịch sử của cơ quan",
-            en="Find the number of the change in the office's history",
-        ),
+        localize("Find the number of the change in the office's history"),
         "/offices",
     ),
     "directory.differs": _NextStepTemplate(
-        BilingualText(
-            vi="Sửa dòng này, hoặc mở trang của cơ quan để cập nhật",
-            en="Correct the row, or open the office to change it",
-        ),
+        localize("Correct the row, or open the office to change it"),
         "/offices",
         "q",
         "code",
     ),
     "directory.successor-missing": _NextStepTemplate(
-        BilingualText(
-            vi="Kiểm tra mã và ngày có hiệu lực. Nếu là cơ quan thành lập mới, hãy nhập cả tên.",
-            en="Check the code and the effective date. To create a new office, also enter its "
-            "name.",
+        localize(
+            "Check the code and the effective date. To create a new office, also enter its name."
         ),
     ),
     "directory.later-facts": _NextStepTemplate(_REVOKE_CHANGE_TEXTS, "/offices", "q", "office"),
     "access.secret-weak": _NextStepTemplate(
-        BilingualText(
-            vi="Nhập khóa dài hơn hoặc để trống để tạo khóa mới.",
-            en="Enter a longer secret, or leave the field empty to generate one.",
-        ),
+        localize("Enter a longer secret, or leave the field empty to generate one."),
     ),
     "access.unknown": _SHOW_SYSTEMS_STEP,
     "certificate.not-found": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-ends": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-urgent": _SHOW_CERTIFICATES_STEP,
-    "doctor.most-disconnected": _NextStepTemplate(
-        BilingualText(vi="Xem các hệ thống mất kết nối", en="View disconnected systems"), "/reach"
-    ),
+    "doctor.most-disconnected": _NextStepTemplate(localize("View disconnected systems"), "/reach"),
     "doctor.parked-deliveries": _NextStepTemplate(
-        BilingualText(vi="Xem các lượt chuyển phát này", en="View these deliveries"),
+        localize("View these deliveries"),
         "/stuck",
         "cause",
         "reason",
     ),
     "doctor.path-invalid": _NextStepTemplate(
-        BilingualText(vi="Xem chứng thư số", en="View certificates"), "/certificates"
+        localize("View certificates", context="console"), "/certificates"
     ),
     **dict.fromkeys(
         (f"doctor.peer-{name}" for name in _LINK_ALERTS),
         _NextStepTemplate(
-            BilingualText(
-                vi="Xem và xử lý tại trang Trục quốc gia", en="Resolve it on the link’s page"
-            ),
+            localize("Resolve it on the link’s page"),
             "/link",
             "system",
             "system",
@@ -114,59 +92,44 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
     ),
     "doctor.system-failing": _SHOW_SYSTEMS_STEP,
     "doctor.system-not-fetching": _NextStepTemplate(
-        BilingualText(vi="Xem các lượt chuyển phát này", en="View these deliveries"),
+        localize("View these deliveries"),
         "/stuck",
         "system",
         "system",
     ),
     "doctor.system-quiet": _SHOW_SYSTEMS_STEP,
     "doctor.system-unreached": _NextStepTemplate(
-        BilingualText(vi="Xem các cơ quan mất kết nối", en="View disconnected offices"),
+        localize("View disconnected offices"),
         "/reach",
         "system",
         "system",
     ),
     "doctor.urgent-waiting": _NextStepTemplate(
-        BilingualText(vi="Xem các lượt chuyển phát này", en="View these deliveries"),
+        localize("View these deliveries"),
         "/stuck",
         "system",
         "system",
     ),
-    "document.unknown": _NextStepTemplate(
-        BilingualText(vi="Tìm văn bản", en="Search documents"), "/search", "q", "name"
-    ),
+    "document.unknown": _NextStepTemplate(localize("Search documents"), "/search", "q", "name"),
     "enrollment.certificate": _NextStepTemplate(
-        BilingualText(
-            vi="Tải lên chứng thư số mà tổ chức chứng thực đã cấp theo yêu cầu (CSR) của cơ quan.",
-            en="Upload the certificate that the CA issued for the office’s signing request (CSR).",
+        localize(
+            "Upload the certificate that the CA issued for the office’s signing request (CSR)."
         ),
     ),
     "enrollment.state": _NextStepTemplate(
-        BilingualText(vi="Xem danh sách đăng ký kết nối", en="View enrollments"),
+        localize("View enrollments"),
         "/admin/enrollments",
     ),
     "enrollment.system": _NextStepTemplate(
-        BilingualText(
-            vi="Tạo gói đăng ký kết nối với một mã hệ thống chưa được sử dụng.",
-            en="Create the enrollment with an unused system id.",
-        ),
+        localize("Create the enrollment with an unused system id."),
     ),
-    "http.parameter": _NextStepTemplate(
-        BilingualText(
-            vi="Quay lại trang trước và sửa giá trị này.", en="Go back and correct this value."
-        )
-    ),
+    "http.parameter": _NextStepTemplate(localize("Go back and correct this value.")),
     "office.unknown": _FIND_OFFICE_STEP,
     "peer.check-not-local": _MOVE_OFFICE_STEP,
     "peer.check-offices": _MOVE_OFFICE_STEP,
-    "peer.not-held": _NextStepTemplate(
-        BilingualText(vi="Xem các gói tin đang tạm giữ", en="View the held packages"), "/link"
-    ),
+    "peer.not-held": _NextStepTemplate(localize("View the held packages"), "/link"),
     "peer.test-unsigned": _NextStepTemplate(
-        BilingualText(
-            vi="Gửi văn bản từ chính hệ thống đó, hoặc cho phép hệ thống gửi gói tin chưa ký số",
-            en="Send the document from that system, or allow it to send unsigned packages",
-        ),
+        localize("Send the document from that system, or allow it to send unsigned packages"),
         "/admin/system/policy",
         "system_id",
         "system_id",
@@ -178,23 +141,16 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
 
 #: Error messages for form fields, keyed by the field's name or by its expected format.
 _FIELD_ERROR_MESSAGES: Final[Mapping[str, BilingualText]] = {
-    "dd/mm/yyyy": BilingualText(
-        vi="ngày không hợp lệ (ngày/tháng/năm)", en="the date is not valid (day/month/year)"
+    "dd/mm/yyyy": localize("the date is not valid (day/month/year)"),
+    "redirect": localize(
+        "the new recipient's office code is required for a redirection and must be empty for other "
+        "actions"
     ),
-    "redirect": BilingualText(
-        vi="cần nhập mã định danh của cơ quan nhận mới khi chuyển hướng và để trống với các "
-        "thao tác khác",
-        en="the new recipient's office code is required for a redirection and must be empty "
-        "for other actions",
-    ),
-    "id": BilingualText(vi="chưa chọn lượt chuyển phát nào", en="no deliveries are selected"),
-    "act": BilingualText(vi="chưa chọn thao tác", en="no action is selected"),
-    "why": BilingualText(
-        vi="lý do phải có từ 3 đến 500 ký tự", en="the reason must be 3 to 500 characters long"
-    ),
-    "from": BilingualText(
-        vi="ngày bắt đầu không được sau ngày kết thúc và kỳ báo cáo không được quá 92 ngày",
-        en="the start date must not be after the end date, and the period must not exceed 92 days",
+    "id": localize("no deliveries are selected"),
+    "act": localize("no action is selected"),
+    "why": localize("the reason must be 3 to 500 characters long"),
+    "from": localize(
+        "the start date must not be after the end date, and the period must not exceed 92 days"
     ),
 }
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from adapters.console.request import ConsoleRequest
+from axis.bilingual import BilingualText, localize
 from axis.directory.records import OfficeRecord, get_office_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeState, SuccessionKind, to_micros
@@ -16,42 +17,37 @@ _OPEN: Final = (*_OPERATING, OfficeState.PLANNED)
 class _OfficeAction(NamedTuple):
     path: str
     field: str  #: the form's field that receives the office's code
-    vi: str
-    en: str
+    title: BilingualText
     states: tuple[OfficeState, ...] = _OPERATING
 
 
 #: The forms that do not change the office's own directory entries.
 _RELATED_ACTIONS: Final = (
-    _OfficeAction(
-        "/admin/office/add", "parent_code", "Thêm cơ quan trực thuộc", "Add a subordinate"
-    ),
-    _OfficeAction("/admin/system/add", "office", "Thêm hệ thống", "Add a system", _OPEN),
-    _OfficeAction("/admin/system/assign", "office", "Gán hệ thống", "Assign a system", _OPEN),
+    _OfficeAction("/admin/office/add", "parent_code", localize("Add a subordinate")),
+    _OfficeAction("/admin/system/add", "office", localize("Add a system"), _OPEN),
+    _OfficeAction("/admin/system/assign", "office", localize("Assign a system"), _OPEN),
     _OfficeAction(
         "/admin/certificate/register",
         "office",
-        "Đăng ký chứng thư số",
-        "Register a certificate",
+        localize("Register a certificate"),
         _OPEN,
     ),
 )
 _CHANGE_ACTIONS: Final = (
-    _OfficeAction("/admin/office/contact", "code", "Sửa thông tin liên hệ", "Set contacts", _OPEN),
-    _OfficeAction("/admin/office/rename", "code", "Đổi tên", "Rename"),
-    _OfficeAction("/admin/office/recode", "code", "Đổi mã", "Change code"),
-    _OfficeAction("/admin/office/move", "codes", "Đổi cấp trên", "Move"),
-    _OfficeAction("/admin/office/merge", "codes", "Sáp nhập", "Merge"),
-    _OfficeAction("/admin/office/split", "code", "Chia tách", "Divide"),
-    _OfficeAction("/admin/office/suspend", "code", "Tạm ngừng", "Suspend", (OfficeState.ACTIVE,)),
+    _OfficeAction("/admin/office/contact", "code", localize("Set contacts"), _OPEN),
+    _OfficeAction("/admin/office/rename", "code", localize("Rename")),
+    _OfficeAction("/admin/office/recode", "code", localize("Change code")),
+    _OfficeAction("/admin/office/move", "codes", localize("Move")),
+    _OfficeAction("/admin/office/merge", "codes", localize("Merge")),
+    _OfficeAction("/admin/office/split", "code", localize("Divide")),
+    _OfficeAction("/admin/office/suspend", "code", localize("Suspend"), (OfficeState.ACTIVE,)),
     _OfficeAction(
         "/admin/office/resume",
         "code",
-        "Cho hoạt động",
-        "Resume",
+        localize("Resume"),
         (OfficeState.SUSPENDED, OfficeState.PLANNED),
     ),
-    _OfficeAction("/admin/office/close", "codes", "Giải thể", "Close"),
+    _OfficeAction("/admin/office/close", "codes", localize("Close")),
 )
 
 
@@ -63,7 +59,7 @@ def list_office_actions(
     is_own_province = visit.scope is not None and visit.scope.province.office_id == office.office_id
     actions = _RELATED_ACTIONS if is_own_province else _RELATED_ACTIONS + _CHANGE_ACTIONS
     links = [
-        (visit.say(action.vi, action.en), visit.link(action.path, **{action.field: office.code}))
+        (visit.say(action.title), visit.link(action.path, **{action.field: office.code}))
         for action in actions
         if office.state in action.states and visit.may_open(action.path)
     ]
@@ -73,6 +69,6 @@ def list_office_actions(
         for code in (office.code, *(fact.code for fact in record.codes)):
             holder = directory.find(code, visit.now)
             if holder is None or holder.office_id == office.office_id:
-                text = visit.say("Đặt quy tắc chuyển văn bản", "Set routing rules")
+                text = visit.say("Set routing rules")
                 return [*links, (text, visit.link("/admin/office/rule", code=code))]
     return links

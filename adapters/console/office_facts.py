@@ -7,7 +7,7 @@ from collections.abc import Callable
 from adapters.console.labels import get_label
 from adapters.console.naming import OfficeLabel
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.directory.records import StoredFact
 from axis.directory.values import (
     MAX_TIMESTAMP,
@@ -52,70 +52,70 @@ def describe_fact(
     match fact:
         case OfficeFact():
             pair, text = (
-                BilingualText(vi="loại cơ quan", en="kind"),
+                localize("kind", context="office"),
                 get_label(OfficeKind(fact.kind), lang),
             )
         case NameFact():
-            pair, text = BilingualText(vi="tên", en="name"), fact.name
+            pair, text = localize("name"), fact.name
         case StandingFact():
             level, state = (
                 get_label(OfficeLevel(fact.level), lang),
                 get_label(OfficeState(fact.state), lang),
             )
             pair, text = (
-                BilingualText(vi="cấp và trạng thái", en="level and state"),
+                localize("level and state"),
                 f"{level}, {state}",
             )
         case CodeFact():
             pair, text = (
-                BilingualText(vi="mã định danh", en="code"),
+                localize("code", context="office"),
                 f"{fact.code} ({get_label(CodeScheme(fact.scheme), lang)})",
             )
         case ParentFact():
             pair, text = (
-                BilingualText(vi="cơ quan cấp trên", en="parent office"),
+                localize("parent office"),
                 str(name(fact.parent_id)),
             )
         case ActingFact():
-            pair, text = BilingualText(vi="hệ thống", en="system"), system(fact.system_id)
+            pair, text = localize("system"), system(fact.system_id)
         case ContactFact():
             pair, text = (
-                BilingualText(vi="thông tin liên hệ", en="contact"),
+                localize("contact"),
                 describe_contact(fact),
             )
         case SuccessionFact():
             to = str(name(fact.successor_id)) if fact.successor_id else "–"
             kind = get_label(SuccessionKind(fact.kind), lang)
             pair, text = (
-                BilingualText(vi="kế thừa", en="succession"),
+                localize("succession"),
                 f"{kind}: {name(fact.office_id)} → {to}",
             )
         case RuleFact():
             pair, text = (
-                BilingualText(vi="quy tắc chuyển văn bản", en="rule"),
+                localize("rule", context="office"),
                 describe_rule(fact, lang, name),
             )
         case GroupFact():
             pair, text = (
-                BilingualText(vi="nhóm nơi nhận", en="group"),
+                localize("group"),
                 f"{fact.name} ({fact.group_id}) {fact.rule}".strip(),
             )
         case MemberFact() if fact.included:
             pair, text = (
-                BilingualText(vi="thành viên của nhóm", en="member of the group"),
+                localize("member of the group"),
                 fact.group_id,
             )
         case MemberFact():
             pair, text = (
-                BilingualText(vi="không thuộc nhóm", en="excluded from the group"),
+                localize("excluded from the group"),
                 fact.group_id,
             )
         case _:
-            pair, text = BilingualText(vi="hệ thống", en="system"), fact.name
+            pair, text = localize("system"), fact.name
     span = ""
     for at, word in zip(
         _get_validity_period(fact),
-        (BilingualText(vi="từ", en="from"), BilingualText(vi="đến", en="until")),
+        (localize("from"), localize("until")),
         strict=False,
     ):
         if from_micros(at) is not None:

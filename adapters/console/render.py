@@ -18,7 +18,7 @@ from adapters.gateway.refusals import get_http_status, redact_refusal
 from adapters.web.files import get_static_url
 from adapters.web.rendering import create_template_environment
 from adapters.web.response import ConsoleResponse
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.errors import AxisError, Refusal
 from axis.plurals import MessageTemplate
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -27,29 +27,31 @@ from axis.services.accounts.sessions import derive_csrf_token
 from axis.services.status.outcome import summarize_withdrawal
 from axis.services.status.summary import name_delivery_state
 
-#: The menu entries in order, each with its path and its Vietnamese and English title. An entry is
-#: shown only if the routing table lets the user open the page.
-MENU_ENTRIES: Final = (
-    ("/", "Tổng quan", "Overview"),
-    ("/search", "Tìm văn bản", "Search"),
-    ("/stuck", "Văn bản tồn đọng", "Stuck"),
-    ("/tasks", "Nhiệm vụ", "Tasks"),
-    ("/link", "Trục quốc gia", "National axis"),
-    ("/offices", "Cơ quan", "Offices"),
-    ("/reach", "Kết nối", "Connections"),
-    ("/systems", "Hệ thống", "Systems"),
-    ("/certificates", "Chứng thư số", "Certificates"),
-    ("/ledger", "Sổ cái", "Ledger"),
-    ("/reports", "Thống kê", "Statistics"),
-    ("/downloads", "Tải báo cáo", "Downloads"),
-    ("/admin", "Quản trị", "Administration"),
+#: The menu entries in order, each with its path and its title. An entry is shown only if the
+#: routing table lets the user open the page.
+_MENU: Final = (
+    ("/", localize("Overview")),
+    ("/search", localize("Search", context="page title")),
+    ("/stuck", localize("Stuck")),
+    ("/tasks", localize("Tasks")),
+    ("/link", localize("National axis")),
+    ("/offices", localize("Offices")),
+    ("/reach", localize("Connections")),
+    ("/systems", localize("Systems")),
+    ("/certificates", localize("Certificates")),
+    ("/ledger", localize("Ledger")),
+    ("/reports", localize("Statistics")),
+    ("/downloads", localize("Downloads")),
+    ("/admin", localize("Administration")),
 )
+#: Kept for programs written against 1.2.0.
+MENU_ENTRIES: Final = tuple((path, title.vi, title.en) for path, title in _MENU)
 #: The headings of the menu's groups, by the path of each group's first entry.
 _MENU_GROUPS: Final = {
-    "/": BilingualText(vi="Theo dõi văn bản", en="Documents"),
-    "/link": BilingualText(vi="Mạng lưới", en="Network"),
-    "/ledger": BilingualText(vi="Kiểm tra và báo cáo", en="Audit and reports"),
-    "/admin": BilingualText(vi="Thay đổi", en="Changes"),
+    "/": localize("Documents", context="menu"),
+    "/link": localize("Network"),
+    "/ledger": localize("Audit and reports"),
+    "/admin": localize("Changes"),
 }
 
 
@@ -63,11 +65,11 @@ def render_page(
     user = visit.signed_in
     menu: dict[str, list[tuple[str, str, bool]]] = {}
     group = ""
-    for path, vi, en in MENU_ENTRIES:
+    for path, title in _MENU:
         group = say(_MENU_GROUPS[path]) if path in _MENU_GROUPS else group
         if _is_in_menu(visit, path):
             menu.setdefault(group, []).append(
-                (path, say(vi, en), _is_current_menu_entry(visit.path, path))
+                (path, say(title), _is_current_menu_entry(visit.path, path))
             )
     text = (
         _get_jinja_environment()
@@ -77,7 +79,7 @@ def render_page(
             person=user,
             whose=_get_user_office_name(visit),
             lang=lang,
-            say=lambda *texts: MessageTemplate(say(*texts)),
+            say=lambda text, **arguments: MessageTemplate(say(text, **arguments)),
             word=lambda key: get_label(key, lang),
             command_title=lambda command, names=(): get_command_title(command, lang, names),
             delivery_state=lambda each: name_delivery_state(each.state, each.held_reason, lang),

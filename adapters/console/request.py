@@ -8,7 +8,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from http.cookies import CookieError, SimpleCookie
-from typing import overload
+from typing import Any
 from urllib.parse import quote, urlencode
 from uuid import UUID
 
@@ -18,7 +18,7 @@ from adapters.console.labels import get_label
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.parameters import parse_uuid_parameter, validate_field_value
 from adapters.web.uploads import UploadedFile
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.model.values import Package
 from axis.delivery.selection import Selection
 from axis.delivery.visibility import DocumentAccess
@@ -76,14 +76,10 @@ class ConsoleRequest:
             raise SessionExpiredError
         return self.signed_in
 
-    @overload
-    def say(self, vi: BilingualText) -> str: ...
-    @overload
-    def say(self, vi: str, en: str) -> str: ...
-    def say(self, vi: BilingualText | str, en: str = "") -> str:
-        """Return a bilingual text, or one of two texts, in the user's language."""
-        text = vi if isinstance(vi, BilingualText) else BilingualText(vi=vi, en=en)
-        return text.in_language(self.lang)
+    def say(self, text: str | BilingualText, /, **arguments: Any) -> str:
+        """Return a label in the user's language. An English text is passed to ``localize``."""
+        label = localize(text, **arguments) if isinstance(text, str) else text
+        return label.in_language(self.lang)
 
     def require_role(self, *kinds: ConsoleAccountKind) -> ConsoleUser:
         """Return the signed-in user after checking that they have one of the given roles.

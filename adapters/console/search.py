@@ -30,7 +30,7 @@ from adapters.console.selection import (
 from adapters.gateway.refusals import get_http_status
 from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload, redirect
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.selection import STATE_ALIASES, STATE_NAMES_VI, SelectedState
+from axis.delivery.selection import STATE_ALIASES, STATE_NAMES, SelectedState
 from axis.errors import AxisError, FaultCategory
 from axis.formats.lists import split_document_names
 from axis.services.accounts.access_lists import ListRecorder, get_row_id
@@ -111,8 +111,8 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
 
 def _render_form(visit: ConsoleRequest, **values: Any) -> ConsoleResponse:
     states = {
-        state.value: visit.say(name, state.replace("-", " "))
-        for state, name in STATE_NAMES_VI.items()
+        state.value: visit.say(name).replace("-", " ")
+        for state, name in STATE_NAMES.items()
         if state not in (SelectedState.ROUTED, SelectedState.OFFERED, SelectedState.FETCHED)
     }
     return render_page(visit, "search.html", states=states, **values)
@@ -126,7 +126,8 @@ def download_results(visit: ConsoleRequest) -> FileDownload:
     also_words = visit.text("all") == "1"
     access = visit.describe_access(text=query.text, form=form)
     recorder = ListRecorder(access, lambda entry: visit.write_access(entry).result())
-    name = f"{visit.say('van-ban', 'documents')}-{visit.now.astimezone(VIETNAM_TIMEZONE):%Y-%m-%d}"
+    stem = visit.say("documents", context="file name")
+    name = f"{stem}-{visit.now.astimezone(VIETNAM_TIMEZONE):%Y-%m-%d}"
 
     def prepare(job: DownloadJob) -> Path:
         search = (resolver.engine, query, resolver.unrouted)

@@ -39,7 +39,7 @@ from adapters.console.visibility import get_recipient_limit
 from adapters.web.rendering import format_short_datetime
 from adapters.web.response import ConsoleResponse, build_download_response
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import untranslated
+from axis.bilingual import localize, untranslated
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.transport.causes import (
     DELIVERY_CAUSES,
@@ -49,7 +49,7 @@ from axis.delivery.transport.causes import (
 )
 from axis.delivery.transport.operator_actions import ActionRequest
 from axis.delivery.transport.states import DeliveryState, OperatorAction
-from axis.errors import AxisError, Lang, Refusal
+from axis.errors import AxisError, Refusal
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 from axis.services.accounts.admin_actions import (
     AdminCommand,
@@ -78,24 +78,26 @@ from axis.trust.roles import REQUIRED_ROLES, requires_approval
 DELIVERIES_PER_PAGE: Final = 100
 MAX_SELECTED_DELIVERIES: Final = 500
 MAX_DELIVERIES_PER_ACTION: Final = 10_000
-#: The columns of the list of offices to contact, in English and Vietnamese.
-CONTACT_COLUMNS: Final = (
-    (
-        *("Province", "Code", "Office", "Deliveries", "Urgent", "Oldest (time of Vietnam)"),
-        *("Telephone", "E-mail", "Contact of"),
-    ),
-    (
-        *("Tỉnh, thành phố", "Mã", "Cơ quan", "Lượt giao", "Khẩn", "Lâu nhất (giờ Việt Nam)"),
-        *("Điện thoại", "Thư điện tử", "Đầu mối thuộc"),
-    ),
+#: The columns of the list of offices to contact.
+_CONTACT_HEADINGS: Final = (
+    localize("Province"),
+    localize("Code", context="CSV heading"),
+    localize("Office"),
+    localize("Deliveries", context="console"),
+    localize("Urgent"),
+    localize("Oldest (time of Vietnam)"),
+    localize("Telephone"),
+    localize("E-mail"),
+    localize("Contact of"),
+)
+#: Kept for programs written against 1.2.0.
+CONTACT_COLUMNS: Final = tuple(
+    zip(*((text.en, text.vi) for text in _CONTACT_HEADINGS), strict=True)
 )
 #: Number of deliveries listed below the totals before a group is opened, or for each error.
 _MAX_SAMPLE_DELIVERIES: Final = 10
 _MAX_GROUPS: Final = 20
-_COUNT_LABELS: Final[Mapping[Lang, str]] = {
-    "vi": "Số lượt chuyển phát",
-    "en": "Deliveries affected",
-}
+_COUNT_LABEL: Final = localize("Deliveries affected")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -212,11 +214,11 @@ def download_contacts(visit: ConsoleRequest) -> ConsoleResponse:
         else ()
     )
     visit.log_access(delivery_ids=[match.delivery.id for match in shown])
-    vi = visit.lang == "vi"
     text = io.StringIO(newline="")
-    write_csv(text, [CONTACT_COLUMNS[vi], *(_build_contact_row(office) for office in offices)])
+    headings = [visit.say(heading) for heading in _CONTACT_HEADINGS]
+    write_csv(text, [headings, *(_build_contact_row(office) for office in offices)])
     today = visit.now.astimezone(VIETNAM_TIMEZONE).date()
-    name = f"{'co-quan-can-lien-he' if vi else 'offices-to-contact'}-{today}.csv"
+    name = visit.say("offices-to-contact-{today}.csv", today=today)
     return build_download_response(
         BYTE_ORDER_MARK + text.getvalue(), name, "text/csv; charset=utf-8"
     )
@@ -472,10 +474,10 @@ def _build_authorization_request(
         preview={
             lang: {
                 "summary": get_action_description(order.act, lang),
-                "facts": [(label, str(len(selection.deliveries)))],
+                "facts": [(_COUNT_LABEL.in_language(lang), str(len(selection.deliveries)))],
                 "effect": named,
             }
-            for lang, label in _COUNT_LABELS.items()
+            for lang in ("vi", "en")
         },
         is_console=True,
     )

@@ -21,7 +21,7 @@ from adapters.console.paging import read_search, select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, redirect
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.directory.reach import SystemReachability
 from axis.services.systems import credentials
 from axis.services.systems.registry import SystemStatus, list_failing_systems, list_systems
@@ -128,7 +128,7 @@ def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialR
     engine = visit.installation.engine
     rows = [
         CredentialRow(
-            kind=BilingualText(vi="Mã truy cập", en="Access token"),
+            kind=localize("Access token"),
             id=token.id,
             scopes=token.scopes,
             term=token.term,
@@ -139,7 +139,7 @@ def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialR
     ]
     rows += [
         CredentialRow(
-            kind=BilingualText(vi="Khóa bí mật dùng chung", en="Shared secret"),
+            kind=localize("Shared secret"),
             id=secret.id,
             scopes=DEFAULT_SCOPES,
             term=secret.term,
@@ -150,7 +150,7 @@ def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialR
     ]
     rows += [
         CredentialRow(
-            kind=BilingualText(vi="Chứng thư số kết nối", en="Client certificate"),
+            kind=localize("Client certificate"),
             id=client.sha256.hex()[:12],
             scopes=client.scopes,
             term=client.term,

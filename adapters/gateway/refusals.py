@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import msgspec
 
+from axis.bilingual import parse_language
 from axis.errors import AxisError, FaultCategory, Lang, Refusal
 
 PROBLEM_MEDIA_TYPE: Final = "application/problem+json"
@@ -119,7 +120,7 @@ def parse_accept_language(header: str | None) -> Lang:
         except ValueError:
             continue
         if quality > best[0]:
-            best = (quality, "vi" if primary == "vi" else "en")
+            best = (quality, parse_language(primary))
     return best[1]
 
 

@@ -19,18 +19,19 @@ from jinja2.runtime import Context
 from markupsafe import Markup, escape
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import VietnameseFirstText
+from axis.bilingual import VietnameseFirstText, localize, parse_language
 from axis.errors import Lang
 from axis.formats.days import parse_typed_date
+from axis.formats.numbers import convert_separators
 from axis.formats.sanitizing import redact_url_to_host, strip_control_chars
 from axis.trust.weaknesses import describe_weakness, explain_weakness
 
 #: The length in seconds and the labels of each time unit, the largest first.
 DURATION_UNITS: Final = (
-    (86400, VietnameseFirstText(vi="ngày", en="d")),
-    (3600, VietnameseFirstText(vi="giờ", en="h")),
-    (60, VietnameseFirstText(vi="phút", en="min")),
-    (1, VietnameseFirstText(vi="giây", en="s")),
+    (86400, VietnameseFirstText.from_text(localize("d"))),
+    (3600, VietnameseFirstText.from_text(localize("h"))),
+    (60, VietnameseFirstText.from_text(localize("min"))),
+    (1, VietnameseFirstText.from_text(localize("s"))),
 )
 _OMIT_SECONDS_FROM_S: Final = 600
 #: Matches the first telephone number in free text, up to an extension or another number.
@@ -77,8 +78,7 @@ def format_number(context: Context, value: float | None) -> str:
     """
     if value is None:
         return "–"
-    grouped = f"{value:,.0f}"
-    return grouped if context.get("lang") == "en" else grouped.replace(",", ".")
+    return convert_separators(f"{value:,.0f}", parse_language(context.get("lang")))
 
 
 def format_duration(value: timedelta | float | None, lang: Lang) -> str:
@@ -108,7 +108,7 @@ def format_rough_duration(seconds: float | None, lang: Lang) -> str:
         return format_duration(seconds, lang)
     size, name = next(unit for unit in DURATION_UNITS if seconds >= unit[0])
     number = f"{round(seconds / size, 1 if seconds < 10 * size else 0):g}"
-    return f"{number} {name.en}" if lang == "en" else f"{number.replace('.', ',')} {name.vi}"
+    return f"{convert_separators(number, lang)} {name.in_language(lang)}"
 
 
 def extract_phone_number(text: str) -> str:

@@ -56,7 +56,7 @@ Renew with: .venv/bin/python -m tests.project.catalogue"""
 SPEAKERS: Final = frozenset({"translate", "print_message", "print_result"})
 
 #: In these folders, ``say`` gives a text in the language of a page.
-PAGE_FOLDERS: Final = ()
+PAGE_FOLDERS: Final = ("adapters/agent/web/", "adapters/console/", "adapters/web/")
 
 #: Functions that print a table; ``columns=`` are its headings.
 TABLES: Final = frozenset({"print_rows"})

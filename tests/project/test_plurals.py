@@ -8,7 +8,7 @@ import adapters.gateway.refusals  # noqa: F401  registers the adapters' errors
 from axis.commands.support.language import translate
 from axis.errors import AxisError, load_error_catalogue
 from axis.plurals import MessageTemplate, inflect_counts
-from tests.project.catalogue import said
+from tests.project.catalogue import list_labels, said
 from tests.support.paths import CHECKOUT
 
 #: Words in -s that are no plurals, and plurals after a field that is no count.
@@ -29,7 +29,7 @@ def _list_templates():
     yield from (text for e in load_error_catalogue().values() for text in (e.en, e.hint_en))
     yield from (text for text in said() if isinstance(text, str))
     for path in (CHECKOUT / "adapters/console/templates").rglob("*.html"):
-        yield from re.findall(r"say\('[^']*', '([^']*)'\)", path.read_text(encoding="utf-8"))
+        yield from (text for text, _ in list_labels(path))
 
 
 def test_no_message_keeps_a_plural_after_a_count_of_one():

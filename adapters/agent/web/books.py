@@ -170,7 +170,7 @@ def _iter_outgoing_rows(
 
 
 def _list_common_remarks(request: MailboxRequest, entry: RegisterEntry) -> list[str]:
-    paper = request.say("Bản giấy", "On paper") if entry.is_paper else ""
+    paper = request.say("On paper") if entry.is_paper else ""
     is_pending = request.find_recall_state(entry.id) == "recall-pending"
     recall = MailboxLabels(request.lang).state("recall-pending") if is_pending else ""
     return list(filter(None, (recall, paper, entry.remark)))

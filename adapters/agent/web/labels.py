@@ -9,9 +9,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from adapters.agent.staff_notes import STATUS_DESCRIPTIONS
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.envelope.values import PRIORITY_LABELS
 from axis.errors import Lang
+from axis.formats.numbers import convert_separators
 from axis.trust.attachments import AttachmentReport, describe_report, translate_status
 
 
@@ -23,83 +24,74 @@ class StateLabel(BilingualText, frozen=True, kw_only=True):
 
 #: The states of documents and recipients, by the keys of :mod:`adapters.agent.web.progress`.
 STATE_LABELS: Final = {
-    "unread": StateLabel(vi="Chưa đọc", en="Unread", style="held"),
-    "unregistered": StateLabel(vi="Chưa vào sổ", en="Not registered"),
-    "unanswered": StateLabel(vi="Chưa trả lời", en="Not answered", style="held"),
-    "read": StateLabel(vi="Đã đọc", en="Read", style="ended"),
-    "redelivered": StateLabel(vi="Đã được gửi lại", en="Delivered again", style="ended"),
-    "queued": StateLabel(vi="Đang chờ gửi", en="Waiting to be sent", style="held"),
-    "unsent": StateLabel(vi="Không gửi được", en="Not sent", style="failed"),
-    "accepted": StateLabel(vi="Trục đã tiếp nhận", en="Accepted by the axis"),
-    "moving": StateLabel(vi="Đang chuyển", en="In transit"),
-    "blocked": StateLabel(vi="Trục đang tạm giữ", en="Held by the axis", style="held"),
-    "failed": StateLabel(vi="Không chuyển được", en="Not delivered", style="failed"),
-    "delivered": StateLabel(vi="Đã đến", en="Delivered", style="confirmed"),
-    "recalled": StateLabel(vi="Đã thu hồi", en="Recalled", style="ended"),
-    "recall-pending": StateLabel(vi="Đang đề nghị thu hồi", en="Recall pending", style="failed"),
-    "updated": StateLabel(vi="Đã cập nhật", en="Updated", style="ended"),
-    "replaced": StateLabel(vi="Đã bị thay thế", en="Replaced", style="ended"),
-    "stopped": StateLabel(
-        vi="Đã thu hồi trước khi đến", en="Recalled before delivery", style="confirmed"
-    ),
-    "pending": StateLabel(vi="Chờ nơi nhận trả lời", en="Awaiting an answer", style="held"),
-    "unknown": StateLabel(
-        vi="Không rõ đã đến hay chưa", en="Unknown whether delivered", style="held"
-    ),
-    "moot": StateLabel(vi="Không cần trả lời", en="No answer needed", style="ended"),
-    "paper": StateLabel(vi="Gửi bản giấy", en="Sent on paper", style="confirmed"),
-    "cancelled": StateLabel(vi="Đã hủy do nhập nhầm", en="Entered by mistake", style="ended"),
-    "02": StateLabel(vi="Trả lại", en="Returned", style="failed"),
-    "03": StateLabel(vi="Đã vào sổ", en="Registered", style="confirmed"),
-    "04": StateLabel(vi="Đã phân công", en="Assigned", style="confirmed"),
-    "05": StateLabel(vi="Đang xử lý", en="In progress", style="confirmed"),
-    "06": StateLabel(vi="Đã hoàn thành", en="Completed", style="confirmed"),
-    "15": StateLabel(vi="Đã đồng ý", en="Agreed", style="confirmed"),
-    "16": StateLabel(vi="Không đồng ý", en="Declined", style="failed"),
+    "unread": StateLabel.from_text(localize("Unread"), style="held"),
+    "unregistered": StateLabel.from_text(localize("Not registered")),
+    "unanswered": StateLabel.from_text(localize("Not answered"), style="held"),
+    "read": StateLabel.from_text(localize("Read"), style="ended"),
+    "redelivered": StateLabel.from_text(localize("Delivered again"), style="ended"),
+    "queued": StateLabel.from_text(localize("Waiting to be sent"), style="held"),
+    "unsent": StateLabel.from_text(localize("Not sent"), style="failed"),
+    "accepted": StateLabel.from_text(localize("Accepted by the axis")),
+    "moving": StateLabel.from_text(localize("In transit")),
+    "blocked": StateLabel.from_text(localize("Held by the axis"), style="held"),
+    "failed": StateLabel.from_text(localize("Not delivered"), style="failed"),
+    "delivered": StateLabel.from_text(localize("Delivered"), style="confirmed"),
+    "recalled": StateLabel.from_text(localize("Recalled"), style="ended"),
+    "recall-pending": StateLabel.from_text(localize("Recall pending"), style="failed"),
+    "updated": StateLabel.from_text(localize("Updated"), style="ended"),
+    "replaced": StateLabel.from_text(localize("Replaced"), style="ended"),
+    "stopped": StateLabel.from_text(localize("Recalled before delivery"), style="confirmed"),
+    "pending": StateLabel.from_text(localize("Awaiting an answer"), style="held"),
+    "unknown": StateLabel.from_text(localize("Unknown whether delivered"), style="held"),
+    "moot": StateLabel.from_text(localize("No answer needed"), style="ended"),
+    "paper": StateLabel.from_text(localize("Sent on paper"), style="confirmed"),
+    "cancelled": StateLabel.from_text(localize("Entered by mistake"), style="ended"),
+    "02": StateLabel.from_text(localize("Returned"), style="failed"),
+    "03": StateLabel.from_text(localize("Registered"), style="confirmed"),
+    "04": StateLabel.from_text(localize("Assigned"), style="confirmed"),
+    "05": StateLabel.from_text(localize("In progress"), style="confirmed"),
+    "06": StateLabel.from_text(localize("Completed"), style="confirmed"),
+    "15": StateLabel.from_text(localize("Agreed"), style="confirmed"),
+    "16": StateLabel.from_text(localize("Declined"), style="failed"),
 }
 _ACTION_LABELS: Final = {
-    "new": BilingualText(vi="Văn bản mới", en="New document"),
-    "recall": BilingualText(vi="Thu hồi", en="Recall"),
-    "update": BilingualText(vi="Cập nhật", en="Update"),
-    "replace": BilingualText(vi="Thay thế", en="Replacement"),
-    "status": BilingualText(vi="Trạng thái xử lý", en="Status"),
-    "message": BilingualText(vi="Thông điệp", en="Message"),
+    "new": localize("New document"),
+    "recall": localize("Recall"),
+    "update": localize("Update"),
+    "replace": localize("Replacement"),
+    "status": localize("Status"),
+    "message": localize("Message"),
 }
 _DRAFT_TITLES: Final = {
-    "new": BilingualText(vi="Soạn văn bản", en="Compose a document"),
-    "reply": BilingualText(vi="Trả lời văn bản", en="Reply to"),
-    "recall": BilingualText(vi="Thu hồi văn bản", en="Recall of"),
-    "update": BilingualText(vi="Cập nhật văn bản", en="Update of"),
-    "replace": BilingualText(vi="Thay thế văn bản", en="Replacement of"),
-    "paper-in": BilingualText(
-        vi="Vào sổ văn bản đến bản giấy", en="Register a paper document that arrived"
-    ),
-    "paper-out": BilingualText(
-        vi="Vào sổ văn bản đi bản giấy", en="Register a paper document that was sent"
-    ),
+    "new": localize("Compose a document"),
+    "reply": localize("Reply to"),
+    "recall": localize("Recall of"),
+    "update": localize("Update of"),
+    "replace": localize("Replacement of"),
+    "paper-in": localize("Register a paper document that arrived"),
+    "paper-out": localize("Register a paper document that was sent"),
 }
 _FIELD_LABELS: Final = {
-    "number": BilingualText(vi="Số đến", en="Incoming number"),
-    "handler": BilingualText(vi="Đơn vị hoặc người nhận", en="Passed to"),
-    "remark": BilingualText(vi="Ghi chú nội bộ", en="Internal note"),
-    "paper_state": BilingualText(vi="Trạng thái", en="State"),
-    "offices": BilingualText(vi="Nơi gửi hoặc nơi nhận", en="Sender or recipients"),
-    "booked_on": BilingualText(vi="Ngày đến hoặc ngày gửi", en="Date of arrival or sending"),
-    "sign": BilingualText(vi="Số, ký hiệu", en="Number and notation"),
-    "type_name": BilingualText(vi="Loại văn bản", en="Kind"),
-    "issued_on": BilingualText(vi="Ngày ban hành", en="Date of issue"),
-    "place": BilingualText(vi="Nơi ban hành", en="Place of issue"),
-    "subject": BilingualText(vi="Trích yếu", en="Subject"),
-    "signer": BilingualText(vi="Người ký", en="Signer"),
-    "position": BilingualText(vi="Chức vụ", en="Position"),
-    "priority": BilingualText(vi="Độ khẩn", en="Urgency"),
-    "due_on": BilingualText(vi="Hạn xử lý", en="Due date"),
+    "number": localize("Incoming number"),
+    "handler": localize("Passed to"),
+    "remark": localize("Internal note"),
+    "paper_state": localize("State"),
+    "offices": localize("Sender or recipients"),
+    "booked_on": localize("Date of arrival or sending"),
+    "sign": localize("Number and notation"),
+    "type_name": localize("Kind"),
+    "issued_on": localize("Date of issue", context="mailbox"),
+    "place": localize("Place of issue"),
+    "subject": localize("Subject"),
+    "signer": localize("Signer"),
+    "position": localize("Position"),
+    "priority": localize("Urgency"),
+    "due_on": localize("Due date"),
 }
 #: The statuses of files, from most to least serious. None is a file that is not a PDF.
 _SIGNATURE_STATUSES: Final = ("invalid", "indeterminate", "pending", "unsigned", "valid", None)
-_ASK_SUPPORT: Final = BilingualText(
-    vi="tải tệp hỗ trợ trong mục Hỗ trợ, rồi gửi cho cán bộ CNTT hoặc đơn vị vận hành Trục",
-    en="save the support file under Support, and send it to your IT staff or the axis operator",
+_ASK_SUPPORT: Final = localize(
+    "save the support file under Support, and send it to your IT staff or the axis operator"
 )
 
 
@@ -147,8 +139,12 @@ class MailboxLabels:
         for status in _SIGNATURE_STATUSES:
             if files := [each for each in reports if each.status == status]:
                 text = translate_status(status or "skipped", self.lang)
-                noun = "tệp" if self.lang == "vi" else "files" if files[1:] else "file"
-                text = f"{len(files)} {noun} {text}" if reports[1:] else text
+                noun = (
+                    localize("files", context="mailbox")
+                    if files[1:]
+                    else localize("file", context="mailbox")
+                )
+                text = f"{len(files)} {noun.in_language(self.lang)} {text}" if reports[1:] else text
                 causes = "; ".join(dict.fromkeys(c for each in files for c in self._qualify(each)))
                 phrases[status] = f"{text} ({causes})" if causes else text
         return phrases
@@ -162,7 +158,7 @@ class MailboxLabels:
         if report.status == "unsigned" or not (reason := report.explain_reason()):
             return []
         counts = Counter(translate_status(each.status, self.lang) for each in report.signatures)
-        noun = "chữ ký" if self.lang == "vi" else "signatures"
+        noun = localize("signatures").in_language(self.lang)
         mix = ", ".join(f"{n}/{counts.total()} {noun} {text}" for text, n in counts.items())
         return [reason.text(self.lang), mix] if len(counts) > 1 else [reason.text(self.lang)]
 
@@ -185,5 +181,4 @@ class MailboxLabels:
         """Format a file size."""
         if size_bytes < 10**6:
             return f"{max(1, round(size_bytes / 1000))} kB"
-        text = f"{size_bytes / 10**6:.1f} MB"
-        return text.replace(".", ",") if self.lang == "vi" else text
+        return convert_separators(f"{size_bytes / 10**6:.1f} MB", self.lang)

@@ -72,7 +72,7 @@ def _load_page(request: MailboxRequest, direction: Direction) -> ListedPage:
 
 def find_office_names(request: MailboxRequest, offices: Iterable[NamedOffice]) -> dict[str, str]:
     """Return the directory's names by code. A sender can claim any name, so a claim is marked."""
-    claim = request.say("{} (tự khai: {})", "{} (self-declared: {})")
+    claim = request.say("{} (self-declared: {})")
     claims = {each.code: each.name for each in offices if each.code}
     found = request.agent.directory.find_recipients(list(claims))
     return {

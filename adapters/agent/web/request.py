@@ -34,8 +34,9 @@ from adapters.gateway.refusals import get_http_status
 from adapters.web.files import get_static_url
 from adapters.web.rendering import create_template_environment
 from adapters.web.uploads import UploadedFile, read_form_with_files
+from axis.bilingual import localize, parse_language
 from axis.directory.values import OfficeState
-from axis.errors import AxisError, Lang
+from axis.errors import AxisError
 from axis.formats.sanitizing import strip_control_chars
 
 if TYPE_CHECKING:
@@ -81,7 +82,7 @@ class MailboxRequest(ExitStack):
         self.files: dict[str, UploadedFile] = {}
         default = self.site.agent.settings.lang if self.site.agent else "vi"
         chosen = http.query_params.get("lang") or http.cookies.get(_LANGUAGE_COOKIE) or default
-        self.lang: Lang = "en" if chosen == "en" else "vi"
+        self.lang = parse_language(chosen)
 
     @property
     def agent(self) -> AgentServices:
@@ -105,9 +106,9 @@ class MailboxRequest(ExitStack):
         code = self.agent.settings.office
         return self.spool.find_office_name(code) or code
 
-    def say(self, vi: str, en: str) -> str:
-        """Return the text in the page's language."""
-        return vi if self.lang == "vi" else en
+    def say(self, text: str, /, **arguments: Any) -> str:
+        """Pass an English text to ``localize``, and return it in the page's language."""
+        return localize(text, **arguments).in_language(self.lang)
 
     def text(self, name: str) -> str:
         """Return a form field or query parameter as one line without control characters."""
@@ -235,7 +236,7 @@ def render_page(
         labels=MailboxLabels(request.lang),
         explain=lambda error: build_staff_note(error, request.lang),
         file=get_static_url,
-        site=request.say("Hộp thư văn bản", "Document mailbox"),
+        site=request.say("Document mailbox"),
         site_operator="",
         form_token=derive_form_token(request.secret) if request.is_signed_in else "",
         now=datetime.now(UTC),

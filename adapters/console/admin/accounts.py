@@ -18,7 +18,7 @@ from adapters.console.admin.office_fields import OFFICE_LOOKUP
 from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import BilingualText, VietnameseFirstText, localize
 from axis.directory.scope import require_province
 from axis.directory.values import Office
 from axis.errors import AxisError
@@ -40,13 +40,13 @@ from axis.trust.roles import AdminRole, list_console_roles
 if TYPE_CHECKING:
     from axis.store.console import AccountRecord
 
-SECTION: Final = VietnameseFirstText(vi="Tài khoản", en="Accounts")
+SECTION: Final = VietnameseFirstText.from_text(localize("Accounts"))
 ROLE_LABELS: Final[dict[str, BilingualText]] = {
-    AdminRole.READER: VietnameseFirstText(vi="tra cứu", en="reader"),
-    AdminRole.OPERATOR: VietnameseFirstText(vi="vận hành", en="operator"),
-    AdminRole.REGISTRAR: VietnameseFirstText(vi="quản lý danh mục", en="registrar"),
-    AdminRole.KEEPER: VietnameseFirstText(vi="quản lý khóa", en="keeper"),
-    AdminRole.ADMINISTRATOR: VietnameseFirstText(vi="quản lý tài khoản", en="administrator"),
+    AdminRole.READER: VietnameseFirstText.from_text(localize("reader")),
+    AdminRole.OPERATOR: VietnameseFirstText.from_text(localize("operator", context="role")),
+    AdminRole.REGISTRAR: VietnameseFirstText.from_text(localize("registrar", context="role")),
+    AdminRole.KEEPER: VietnameseFirstText.from_text(localize("keeper")),
+    AdminRole.ADMINISTRATOR: VietnameseFirstText.from_text(localize("administrator")),
 }
 
 
@@ -76,15 +76,15 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             by=request.person.name,
             now=request.now,
         )
-        message = say(f"Đã tạo tài khoản {name}.", f"The account {name} was created.")
+        message = say("The account {name} was created.", name=name)
         return _build_result(request, message, credentials)
 
     return ActionPlan(
         apply=apply,
-        summary=say(f"Tài khoản {name} sẽ được tạo.", f"The account {name} will be created."),
+        summary=say("The account {name} will be created.", name=name),
         facts=[
-            (say("Loại tài khoản", "Account type"), get_label(kind, request.lang)),
-            (say("Phạm vi", "Scope"), office.name if office else say("toàn quốc", "national")),
+            (say("Account type"), get_label(kind, request.lang)),
+            (say("Scope"), office.name if office else say("national")),
         ],
         warnings=_warn_about_issuer(request),
     )
@@ -117,22 +117,19 @@ def _prepare_reset(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             by=request.person.name,
             address=request.address,
         )
-        message = say(f"Đã cấp lại mật khẩu cho {name}.", f"The account {name} was reset.")
+        message = say("The account {name} was reset.", name=name)
         return _build_result(request, message, credentials)
 
     summary = say(
-        f"Mật khẩu, mã xác thực và các phiên hiện tại của {name} sẽ hết hiệu lực.",
-        f"The current password, authenticator and sessions of {name} will stop working.",
+        "The current password, authenticator and sessions of {name} will stop working.", name=name
     )
     return ActionPlan(apply=apply, summary=summary, warnings=_warn_about_issuer(request))
 
 
 def _warn_about_issuer(request: ConsoleRequest) -> list[str]:
     text = request.say(
-        "Vì bạn cấp mật khẩu, bạn và tài khoản này không phê duyệt được yêu cầu của nhau. Hai tài "
-        "khoản của tỉnh phê duyệt được cho nhau khi do quản trị viên cấp quốc gia cấp.",
         "Because you issue its password, you and this account cannot approve each other’s "
-        "requests. Two accounts of a province can if a national administrator issues both.",
+        "requests. Two accounts of a province can if a national administrator issues both."
     )
     return [text] if request.installation.settings.people.two_persons else []
 
@@ -142,13 +139,10 @@ def _prepare_remove(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         close_account(request.installation.engine, name, by=request.person.name, now=request.now)
-        message = say(f"Đã xóa tài khoản {name}.", f"The account {name} was removed.")
+        message = say("The account {name} was removed.", name=name)
         return _build_result(request, message)
 
-    summary = say(
-        f"{name} sẽ bị đăng xuất và không đăng nhập được nữa.",
-        f"{name} will be signed out and can no longer sign in.",
-    )
+    summary = say("{name} will be signed out and can no longer sign in.", name=name)
     return ActionPlan(apply=apply, summary=summary)
 
 
@@ -159,23 +153,21 @@ def _prepare_roles(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         set_roles(engine, name, roles, by=request.person.name, now=request.now)
-        message = say(f"Đã cập nhật quyền của {name}.", f"The roles of {name} were changed.")
+        message = say("The roles of {name} were changed.", name=name)
         return _build_result(request, message)
 
     first_role_warning = say(
-        "Đây là lần phân quyền đầu tiên. Từ nay chỉ tài khoản đã được cấp quyền mới thay đổi được "
-        "dữ liệu, trên trang quản trị cũng như bằng dòng lệnh.",
         "These are the first roles. From now on, only accounts with a role can make changes, in "
-        "the console and on the command line.",
+        "the console and on the command line."
     )
     return ActionPlan(
         apply=apply,
-        summary=say(f"Quyền của {name} sẽ được thay thế.", f"The roles of {name} will change."),
+        summary=say("The roles of {name} will change.", name=name),
         facts=[
             (label, ", ".join(say(ROLE_LABELS[role]) for role in sorted(shown)) or "–")
             for label, shown in (
-                (say("Quyền hiện tại", "Current roles"), list_console_roles(before, name)),
-                (say("Quyền mới", "New roles"), roles),
+                (say("Current roles"), list_console_roles(before, name)),
+                (say("New roles"), roles),
             )
         ],
         warnings=[] if before else [first_role_warning],
@@ -187,8 +179,8 @@ def _prepare_departure(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     engine, settings = request.installation.engine, request.installation.settings
     name = _require_account(request, given["account"]) if scope else given["account"]
     remaining = SummaryTable(
-        title=say("Các việc còn lại", "Remaining steps"),
-        columns=(say("Việc cần làm", "Step"), say("Lệnh trên máy chủ", "Command on the server")),
+        title=say("Remaining steps"),
+        columns=(say("Step"), say("Command on the server")),
         rows=[
             (say(step.text), step.command)
             for step in list_remaining_steps(engine, settings, name, now=now, scope=scope)
@@ -198,13 +190,12 @@ def _prepare_departure(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         end_access(engine, settings, name, by=request.person.name, now=now)
-        message = say(f"Đã chấm dứt quyền truy cập của {name}.", f"The access of {name} has ended.")
+        message = say("The access of {name} has ended.", name=name)
         return replace(_build_result(request, message), tables=tables)
 
     summary = say(
-        f"Quyền, tài khoản, phiên làm việc, yêu cầu đang chờ và phê duyệt chưa sử dụng của {name} "
-        "sẽ hết hiệu lực.",
-        f"The roles, account, sessions, open requests and unused approvals of {name} will end.",
+        "The roles, account, sessions, open requests and unused approvals of {name} will end.",
+        name=name,
     )
     return ActionPlan(apply=apply, summary=summary, tables=tables)
 
@@ -219,33 +210,31 @@ def _build_result(
     request: ConsoleRequest, message: str, credentials: AccountCredentials | None = None
 ) -> ActionResult:
     say = request.say
-    links = [(say("Danh sách tài khoản", "List of accounts"), request.link("/admin/accounts"))]
+    links = [(say("List of accounts"), request.link("/admin/accounts"))]
     if credentials is None:
         return ActionResult(message=message, links=links)
     issuer = request.installation.settings.console.name
     return ActionResult(
         message=message,
         secrets=[
-            (say("Mật khẩu ban đầu", "Initial password"), credentials.password),
-            (say("Khóa cho ứng dụng xác thực", "Key for the authenticator app"), credentials.totp),
+            (say("Initial password"), credentials.password),
+            (say("Key for the authenticator app"), credentials.totp),
         ],
         qr_code=build_totp_uri(credentials.totp, name=credentials.name, issuer=issuer),
         links=links,
     )
 
 
-_NAME_LABEL: Final = BilingualText(vi="Tên đăng nhập", en="Username")
+_NAME_LABEL: Final = localize("Username")
 _NAME_FIELD: Final = FormField("name", _NAME_LABEL)
 _ACCOUNT_FIELD: Final = FormField("account", _NAME_LABEL, max_length=MAX_NAME_LENGTH)
 _OFFICE_FIELD: Final = FormField(
     "office",
-    BilingualText(vi="Mã tỉnh hoặc cơ quan", en="Code of the province or office"),
+    localize("Code of the province or office"),
     required=False,
-    help=BilingualText(
-        vi="Người tra cứu cần mã cơ quan. Với loại tài khoản khác, nhập mã tỉnh để giới hạn phạm "
-        "vi; nếu để trống, tài khoản có cùng phạm vi với bạn.",
-        en="A viewer needs an office. Other accounts can be limited to a province. If you leave "
-        "this empty, the account gets the same scope as yours.",
+    help=localize(
+        "A viewer needs an office. Other accounts can be limited to a province. If you leave this "
+        "empty, the account gets the same scope as yours."
     ),
     lookup=OFFICE_LOOKUP,
     max_length=64,
@@ -257,26 +246,22 @@ FORMS: Final = (
         command="console account add",
         has_secrets=True,
         section=SECTION,
-        description=BilingualText(
-            vi="Cán bộ vận hành xử lý lượt chuyển phát, cán bộ quản trị dùng các trang quản trị, "
-            "kiểm toán viên chỉ được xem, còn người tra cứu chỉ xem văn bản của một cơ quan.",
-            en="An operator acts on deliveries, a registrar uses the administration pages, an "
-            "auditor has read-only access, and a viewer sees the documents of one office.",
+        description=localize(
+            "An operator acts on deliveries, a registrar uses the administration pages, an auditor "
+            "has read-only access, and a viewer sees the documents of one office."
         ),
         fields=(
             _NAME_FIELD,
             FormField(
                 "kind",
-                BilingualText(vi="Loại tài khoản", en="Account type"),
+                localize("Account type"),
                 FieldKind.CHOICE,
                 choices=list_choices(reversed(ConsoleAccountKind)),
             ),
             _OFFICE_FIELD,
             FormField(
                 "openid",
-                BilingualText(
-                    vi="Đăng nhập qua nhà cung cấp OpenID", en="Sign in through the OpenID provider"
-                ),
+                localize("Sign in through the OpenID provider"),
                 FieldKind.CHECKBOX,
                 required=False,
             ),
@@ -289,10 +274,8 @@ FORMS: Final = (
         command="console account reset",
         has_secrets=True,
         section=SECTION,
-        description=BilingualText(
-            vi="Cấp mật khẩu và khóa xác thực mới khi người dùng quên mật khẩu hoặc mất điện "
-            "thoại.",
-            en="Issue a new password and authenticator key to a user who has lost either of them.",
+        description=localize(
+            "Issue a new password and authenticator key to a user who has lost either of them."
         ),
         fields=(_NAME_FIELD,),
         prepare=_prepare_reset,
@@ -303,9 +286,8 @@ FORMS: Final = (
         path="/admin/account/remove",
         command="console account remove",
         section=SECTION,
-        description=BilingualText(
-            vi="Nhật ký thao tác và các quyền đã cấp cho tên đăng nhập này vẫn được giữ lại.",
-            en="The record of the account's actions and the roles of its name are kept.",
+        description=localize(
+            "The record of the account's actions and the roles of its name are kept."
         ),
         fields=(_NAME_FIELD,),
         prepare=_prepare_remove,
@@ -316,17 +298,15 @@ FORMS: Final = (
         path="/admin/account/roles",
         command="admin role",
         section=SECTION,
-        description=BilingualText(
-            vi="Quyền được cấp cho tài khoản trên trang quản trị có tên này. Nếu không có, quyền "
-            "được cấp cho tài khoản hệ điều hành cùng tên trên máy chủ.",
-            en="The roles go to the console account of this name. If there is none, they go to "
-            "the server's operating system account.",
+        description=localize(
+            "The roles go to the console account of this name. If there is none, they go to the "
+            "server's operating system account."
         ),
         fields=(
             _ACCOUNT_FIELD,
             FormField(
                 "roles",
-                BilingualText(vi="Quyền", en="Roles"),
+                localize("Roles"),
                 FieldKind.CHOICES,
                 choices=list(ROLE_LABELS.items()),
             ),
@@ -337,9 +317,8 @@ FORMS: Final = (
         path="/admin/account/revoke-roles",
         command="admin remove",
         section=SECTION,
-        description=BilingualText(
-            vi="Dùng khi cán bộ nghỉ việc hoặc chuyển công tác. Nhật ký thao tác vẫn được giữ lại.",
-            en="Use this form when a person leaves. The record of their actions is kept.",
+        description=localize(
+            "Use this form when a person leaves. The record of their actions is kept."
         ),
         fields=(_ACCOUNT_FIELD,),
         prepare=_prepare_departure,

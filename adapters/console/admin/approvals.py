@@ -65,7 +65,7 @@ def handle_approval_decision(request: ConsoleRequest) -> ConsoleResponse:
         raise AxisError("admin.request-unknown", request=str(request_id))
     is_approved = request.get_choice("decision", ("approve", "refuse")) == "approve"
     if not is_approved and not why:
-        raise AxisError("console.field-required", field=request.say("Lý do", "Reason"))
+        raise AxisError("console.field-required", field=request.say("Reason"))
     path = (pending.form or {}).get("path") if is_approved else None
     form = next((form for form in ADMIN_FORMS if form.path == path), None)
     decision = build_command(request, pending.command, {})

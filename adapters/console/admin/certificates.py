@@ -22,7 +22,7 @@ from adapters.console.naming import get_current_directory, make_office_lookup_by
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
 from adapters.web.uploads import UploadedFile
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import VietnameseFirstText, localize
 from axis.errors import Refusal
 from axis.services.certificates.registry import (
     CertificatePathChecker,
@@ -42,23 +42,18 @@ from axis.trust.links import parse_path_certificate
 from axis.trust.path import check_key_usage
 from axis.trust.registry import RegisteredCertificate
 
-SECTION: Final = VietnameseFirstText(vi="Chứng thư số", en="Certificates")
-LIST_TITLE: Final = VietnameseFirstText(vi="Danh sách chứng thư số", en="List of certificates")
+SECTION: Final = VietnameseFirstText.from_text(localize("Certificates"))
+LIST_TITLE: Final = VietnameseFirstText.from_text(localize("List of certificates"))
 CERTIFICATE_SUFFIXES: Final = ".cer,.crt,.pem,.der,.p7b,.p7c"
 DIGEST_FIELD: Final = FormField(
     "digest",
-    BilingualText(
-        vi="Mã băm SHA-256 của chứng thư số", en="SHA-256 fingerprint of the certificate"
-    ),
-    help=BilingualText(
-        vi="Chỉ cần nhập các ký tự đầu như trong danh sách chứng thư số.",
-        en="The first digits, as shown in the list of certificates, are enough.",
-    ),
+    localize("SHA-256 fingerprint of the certificate"),
+    help=localize("The first digits, as shown in the list of certificates, are enough."),
 )
 _PATH_VERDICTS: Final = {
-    "valid": BilingualText(vi="hợp lệ", en="valid"),
-    "invalid": BilingualText(vi="không hợp lệ", en="not valid"),
-    "unknown": BilingualText(vi="chưa xác định được", en="cannot be determined now"),
+    "valid": localize("valid"),
+    "invalid": localize("not valid"),
+    "unknown": localize("cannot be determined now"),
 }
 
 
@@ -80,12 +75,12 @@ def describe_certificate(
     validity = f"{format_date(certificate.not_before)} – {format_date(certificate.not_after)}"
     return [
         (
-            say("Chủ thể", "Subject"),
-            certificate.subject.replace("2.5.4.97=", say("Mã tổ chức=", "Organisation id=")),
+            say("Subject", context="certificate"),
+            certificate.subject.replace("2.5.4.97=", say("Organisation id=")),
         ),
-        (say("Tổ chức cấp", "Issuer"), get_common_name(certificate.issuer)),
-        (say("Thời hạn hiệu lực", "Validity"), validity),
-        (say("Số sê-ri", "Serial number"), certificate.serial),
+        (say("Issuer"), get_common_name(certificate.issuer)),
+        (say("Validity"), validity),
+        (say("Serial number"), certificate.serial),
         ("SHA-256", certificate.sha256.hex()),
     ]
 
@@ -103,20 +98,14 @@ def preview_registration(
     warnings: list[Refusal | str] = []
     if status.error is not None:
         warnings += [
-            say(
-                "Hiện Trục chưa thể tiếp nhận văn bản ký bằng chứng thư số này.",
-                "Documents signed with this certificate cannot currently be accepted.",
-            ),
+            say("Documents signed with this certificate cannot currently be accepted."),
             status.error.refusal,
         ]
     if status.weak:
         warnings.append(
-            say(
-                "Chứng thư số do CA thế hệ đầu (G1) cấp nên chữ ký bị đánh dấu là yếu.",
-                "A first-generation (G1) CA issued it, so its signatures are marked as weak.",
-            )
+            say("A first-generation (G1) CA issued it, so its signatures are marked as weak.")
         )
-    chain = (say("Chuỗi chứng thư số", "Certificate chain"), say(_PATH_VERDICTS[status.verdict]))
+    chain = (say("Certificate chain"), say(_PATH_VERDICTS[status.verdict]))
     return [*describe_certificate(request, certificate), chain], warnings
 
 
@@ -131,12 +120,7 @@ def _prepare_register(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     named = format_office(office)
     in_subject = list_named_offices(get_current_directory(request), certificate.subject)
     if in_subject and office.office_id not in in_subject:
-        warnings.append(
-            say(
-                "Chủ thể của chứng thư số ghi mã của một cơ quan khác.",
-                "The certificate's subject contains the code of another office.",
-            )
-        )
+        warnings.append(say("The certificate's subject contains the code of another office."))
 
     def apply() -> ActionResult:
         register_certificate(
@@ -149,10 +133,7 @@ def _prepare_register(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             directory=get_current_directory(request),
         )
         return ActionResult(
-            message=say(
-                f"Đã đăng ký chứng thư số cho {named}.",
-                f"The certificate was registered for {named}.",
-            ),
+            message=say("The certificate was registered for {named}.", named=named),
             links=[
                 link_office(request, office),
                 _build_list_link(request, q=office.code),
@@ -161,11 +142,8 @@ def _prepare_register(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     return ActionPlan(
         apply=apply,
-        summary=say(
-            f"{named} sẽ được ký văn bản bằng chứng thư số này.",
-            f"{named} will be allowed to sign with this certificate.",
-        ),
-        facts=[*facts, (say("Thời gian sử dụng", "Period of use"), period)],
+        summary=say("{named} will be allowed to sign with this certificate.", named=named),
+        facts=[*facts, (say("Period of use"), period)],
         warnings=warnings,
     )
 
@@ -185,13 +163,11 @@ def _prepare_revoke(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             "/admin/certificate/register", office=offices[0].code if len(offices) == 1 else None
         )
         return ActionResult(
-            message=say("Đã thu hồi chứng thư số.", "The certificate was revoked.")
+            message=say("The certificate was revoked.")
             if request.scope is None
-            else say(
-                "Tỉnh đã thôi dùng chứng thư số.", "The province no longer uses the certificate."
-            ),
+            else say("The province no longer uses the certificate."),
             links=[
-                (say("Đăng ký chứng thư số thay thế", "Register a replacement"), register),
+                (say("Register a replacement"), register),
                 _build_list_link(request),
             ],
         )
@@ -200,20 +176,17 @@ def _prepare_revoke(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(
         apply=apply,
         summary=say(
-            "Trục sẽ từ chối mọi chữ ký mới và mọi kết nối dùng chứng thư số này.",
-            "The axis will refuse all new signatures and connections that use this certificate.",
+            "The axis will refuse all new signatures and connections that use this certificate."
         )
         if request.scope is None
         else say(
-            "Các cơ quan và hệ thống của tỉnh sẽ không dùng được chứng thư số này nữa.",
-            "The province's offices and systems will no longer be able to use this certificate.",
+            "The province's offices and systems will no longer be able to use this certificate."
         ),
         facts=[
-            (say("Cơ quan", "Offices"), shown or "–"),
+            (say("Offices"), shown or "–"),
             *describe_certificate(request, certificate),
         ],
-        warnings=[say("Không thể hoàn tác thao tác này.", "This action cannot be undone.")]
-        * (request.scope is None),
+        warnings=[say("This action cannot be undone.")] * (request.scope is None),
     )
 
 
@@ -223,13 +196,10 @@ def _build_list_link(request: ConsoleRequest, q: str = "") -> tuple[str, str]:
 
 _UNTIL_FIELD: Final = FormField(
     "until",
-    BilingualText(vi="Sử dụng đến hết ngày", en="Last day of use"),
+    localize("Last day of use"),
     FieldKind.DATE,
     required=False,
-    help=BilingualText(
-        vi="Để trống nếu sử dụng đến khi chứng thư số hết hạn.",
-        en="Leave this empty to use the certificate until it expires.",
-    ),
+    help=localize("Leave this empty to use the certificate until it expires."),
 )
 
 FORMS: Final = (
@@ -237,33 +207,26 @@ FORMS: Final = (
         path="/admin/certificate/register",
         command="cert register",
         section=SECTION,
-        description=BilingualText(
-            vi="Trục chỉ tiếp nhận văn bản ký bằng chứng thư số đã đăng ký cho cơ quan gửi. Có "
-            "thể đăng ký chứng thư số mới trước khi chứng thư số cũ hết hạn.",
-            en="The axis accepts only documents signed with a certificate that is registered for "
-            "the sender. You can register a new certificate before the old one expires.",
+        description=localize(
+            "The axis accepts only documents signed with a certificate that is registered for the "
+            "sender. You can register a new certificate before the old one expires."
         ),
         fields=(
             OFFICE_FIELD,
             FormField(
                 "file",
-                BilingualText(vi="Tệp chứng thư số", en="Certificate file"),
+                localize("Certificate file"),
                 FieldKind.FILE,
-                help=BilingualText(
-                    vi="Định dạng PEM, DER hoặc P7B. Không tải lên khóa riêng hoặc tệp P12.",
-                    en="Use PEM, DER or P7B. Never upload a private key or a P12 file.",
-                ),
+                help=localize("Use PEM, DER or P7B. Never upload a private key or a P12 file."),
                 accept=CERTIFICATE_SUFFIXES,
                 extract=extract_certificate,
             ),
             FormField(
                 "since",
-                BilingualText(vi="Sử dụng từ ngày", en="First day of use"),
+                localize("First day of use"),
                 FieldKind.DATE,
                 required=False,
-                help=BilingualText(
-                    vi="Để trống nếu sử dụng ngay.", en="Leave this empty to start now."
-                ),
+                help=localize("Leave this empty to start now."),
             ),
             _UNTIL_FIELD,
         ),
@@ -274,11 +237,9 @@ FORMS: Final = (
         path="/admin/certificate/revoke",
         command="cert revoke",
         section=SECTION,
-        description=BilingualText(
-            vi="Thao tác này chỉ có hiệu lực trên Trục và không ảnh hưởng tới văn bản đã tiếp "
-            "nhận. Nếu khóa riêng bị mất hoặc lộ, hãy báo cả cho tổ chức chứng thực.",
-            en="The revocation applies only on the axis and does not affect accepted documents. "
-            "If the private key was lost or exposed, also notify the certificate authority.",
+        description=localize(
+            "The revocation applies only on the axis and does not affect accepted documents. If "
+            "the private key was lost or exposed, also notify the certificate authority."
         ),
         fields=(DIGEST_FIELD,),
         prepare=_prepare_revoke,

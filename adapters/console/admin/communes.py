@@ -11,7 +11,7 @@ from adapters.console.admin.directory import offices
 from adapters.console.admin.forms import ActionPlan, ActionResult, AdminForm, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.request import ConsoleRequest
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.services.systems.enrollment.bundle import (
     derive_agent_system_id,
     prepare_enrollment_bundle,
@@ -46,41 +46,30 @@ def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             replace(request, scope=scope), _ENROLL, _fill(_ENROLL, given, office=code)
         ).apply()
 
-    then = request.say(
-        "Sau đó, gói đăng ký kết nối sẽ được tạo.", "Its enrollment bundle will then be created."
-    )
+    then = request.say("Its enrollment bundle will then be created.")
     return replace(
         addition, apply=apply, summary=f"{addition.summary} {then}", warnings=addition.warnings[:-1]
     )
 
 
-_NEW_ONLY: Final = BilingualText(
-    vi="Chỉ nhập khi xã chưa có trong danh mục.",
-    en="Fill this in only if the commune is not in the directory yet.",
-)
+_NEW_ONLY: Final = localize("Fill this in only if the commune is not in the directory yet.")
 FORMS: Final = (
     AdminForm(
         path="/admin/commune/connect",
         command=_ENROLL.command,
         has_secrets=True,
         section=enrollments.SECTION,
-        title=BilingualText(vi="Kết nối một xã", en="Connect a commune"),
-        description=BilingualText(
-            vi="1. Điền biểu mẫu và gửi gói đăng ký cho xã. 2. Xã chọn gói đó trong Hộp thư văn "
-            "bản. 3. Xã gọi điện đọc mã vân tay, và bạn phê duyệt trong danh sách đăng ký.",
-            en="1. Fill in this form and send the bundle to the commune. 2. The commune chooses "
-            "it in its mailbox. 3. It reads you its fingerprint, and you approve it.",
+        title=localize("Connect a commune"),
+        description=localize(
+            "1. Fill in this form and send the bundle to the commune. 2. The commune chooses it in "
+            "its mailbox. 3. It reads you its fingerprint, and you approve it."
         ),
         fields=(
-            build_office_field(
-                "office", BilingualText(vi="Mã định danh của xã", en="Code of the commune")
-            ),
-            FormField(
-                "name", BilingualText(vi="Tên cơ quan", en="Name"), required=False, help=_NEW_ONLY
-            ),
+            build_office_field("office", localize("Code of the commune")),
+            FormField("name", localize("Name"), required=False, help=_NEW_ONLY),
             build_office_field(
                 "parent_code",
-                BilingualText(vi="Cơ quan cấp trên", en="Parent office"),
+                localize("Parent office"),
                 required=False,
                 note=_NEW_ONLY,
             ),

@@ -28,29 +28,25 @@ from adapters.console.admin.system_fields import SYSTEM_FIELD, build_system_link
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import BilingualText, VietnameseFirstText, localize
 from axis.directory.values import System
 from axis.errors import AxisError
 from axis.services.systems import credentials
 from axis.trust.access.sealing import generate_secret, require_strong_secret
 from axis.trust.access.values import DEFAULT_SCOPES, AccessScope, SharedSecret, StoredToken
 
-SECTION: Final = VietnameseFirstText(vi="Thông tin xác thực", en="Credentials")
+SECTION: Final = VietnameseFirstText.from_text(localize("Credentials"))
 SCOPE_LABELS: Final[dict[str, BilingualText]] = {
-    AccessScope.SEND: VietnameseFirstText(vi="gửi văn bản", en="send"),
-    AccessScope.RECEIVE: VietnameseFirstText(vi="nhận văn bản", en="receive"),
-    AccessScope.DIRECTORY: VietnameseFirstText(vi="tra cứu danh mục", en="read the directory"),
-    AccessScope.TYPES: VietnameseFirstText(
-        vi="khai báo loại thông điệp", en="declare message types"
-    ),
-    AccessScope.STATISTICS: VietnameseFirstText(
-        vi="xem thống kê toàn quốc", en="read national statistics"
-    ),
+    AccessScope.SEND: VietnameseFirstText.from_text(localize("send")),
+    AccessScope.RECEIVE: VietnameseFirstText.from_text(localize("receive")),
+    AccessScope.DIRECTORY: VietnameseFirstText.from_text(localize("read the directory")),
+    AccessScope.TYPES: VietnameseFirstText.from_text(localize("declare message types")),
+    AccessScope.STATISTICS: VietnameseFirstText.from_text(localize("read national statistics")),
 }
-_SCOPES_LABEL: Final = BilingualText(vi="Phạm vi quyền", en="Scopes")
-_EXPIRY_LABEL: Final = BilingualText(vi="Ngày hết hạn", en="Expiry date")
-_TOKEN_LABEL: Final = BilingualText(vi="Mã truy cập", en="Access token")
-_SECRET_LABEL: Final = BilingualText(vi="Khóa bí mật dùng chung", en="Shared secret")
+_SCOPES_LABEL: Final = localize("Scopes")
+_EXPIRY_LABEL: Final = localize("Expiry date")
+_TOKEN_LABEL: Final = localize("Access token")
+_SECRET_LABEL: Final = localize("Shared secret")
 
 
 def _prepare_token(request: ConsoleRequest, given: FormInput) -> ActionPlan:
@@ -72,7 +68,7 @@ def _prepare_token(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             now=request.now,
         )
         return ActionResult(
-            message=say("Đã cấp mã truy cập.", "The access token was issued."),
+            message=say("The access token was issued."),
             secrets=[(say(_TOKEN_LABEL), text)],
             links=_list_next_steps(request, system),
         )
@@ -80,8 +76,7 @@ def _prepare_token(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Hệ thống {format_system(system)} sẽ được cấp mã truy cập mới.",
-            f"The system {format_system(system)} will get a new access token.",
+            "The system {system} will get a new access token.", system=format_system(system)
         ),
         facts=[_describe_scopes(request, scopes), _describe_expiry(request, days)],
         warnings=_list_rotation_warnings(request, given),
@@ -109,17 +104,16 @@ def _prepare_secret(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             now=request.now,
         )
         return ActionResult(
-            message=say("Đã lưu khóa bí mật dùng chung.", "The shared secret was stored."),
+            message=say("The shared secret was stored."),
             secrets=[] if existing else [(say(_SECRET_LABEL), secret.decode())],
             links=_list_next_steps(request, system),
         )
 
-    origin = say("do bạn nhập", "entered by you") if existing else say("tạo ngẫu nhiên", "random")
+    origin = say("entered by you") if existing else say("random")
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Hệ thống {format_system(system)} sẽ được cấp khóa bí mật dùng chung mới.",
-            f"The system {format_system(system)} will get a new shared secret.",
+            "The system {system} will get a new shared secret.", system=format_system(system)
         ),
         facts=[(say(_SECRET_LABEL), origin), _describe_expiry(request, days)],
         warnings=_list_rotation_warnings(request, given),
@@ -140,21 +134,22 @@ def _prepare_revocation(request: ConsoleRequest, given: FormInput) -> ActionPlan
 
     def apply() -> ActionResult:
         revoke(engine, key, request.now)
-        message = say(f"Đã thu hồi {key}.", f"The credential {key} was revoked.")
+        message = say("The credential {key} was revoked.", key=key)
         return ActionResult(message=message, links=[build_system_link(request, system.system_id)])
 
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Hệ thống {format_system(system)} sẽ không xác thực được bằng {key} nữa.",
-            f"The system {format_system(system)} will no longer authenticate with {key}.",
+            "The system {system} will no longer authenticate with {key}.",
+            system=format_system(system),
+            key=key,
         ),
         facts=[
-            (say("Ngày cấp", "Issued"), format_date(found.term.created_at)),
+            (say("Issued"), format_date(found.term.created_at)),
             (say(_EXPIRY_LABEL), format_date(found.term.until)),
             (say(_NOTE_FIELD.label), found.note or "–"),
         ],
-        warnings=[say("Không thể hoàn tác thao tác này.", "This action cannot be undone.")],
+        warnings=[say("This action cannot be undone.")],
     )
 
 
@@ -174,15 +169,15 @@ def _prepare_bind(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         credentials.bind_client_certificate(
             engine, system.system_id, digest, scopes=scopes, days=days, by=by, now=now
         )
-        message = say("Đã gán chứng thư số kết nối.", "The client certificate was bound.")
+        message = say("The client certificate was bound.")
         return ActionResult(message=message, links=[build_system_link(request, system.system_id)])
 
     expiry = now + timedelta(days=days) if days else certificate.not_after
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Kết nối dùng chứng thư số này sẽ được xác thực là hệ thống {format_system(system)}.",
-            f"A client with this certificate will be authenticated as {format_system(system)}.",
+            "A client with this certificate will be authenticated as {system}.",
+            system=format_system(system),
         ),
         facts=[
             *describe_certificate(request, certificate),
@@ -191,8 +186,7 @@ def _prepare_bind(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         ],
         warnings=[
             say(
-                f"Hệ thống {other} sẽ không xác thực được bằng chứng thư số này nữa.",
-                f"The system {other} will no longer authenticate with this certificate.",
+                "The system {other} will no longer authenticate with this certificate.", other=other
             )
             for other in sorted(
                 users.intersection(list_visible_systems(request)) - {system.system_id}
@@ -213,12 +207,12 @@ def _prepare_release(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         credentials.release_client_certificate(engine, system.system_id, digest, request.now)
-        message = say("Đã gỡ chứng thư số kết nối.", "The client certificate was released.")
+        message = say("The client certificate was released.")
         return ActionResult(message=message, links=[build_system_link(request, system.system_id)])
 
     summary = say(
-        f"Hệ thống {format_system(system)} sẽ không xác thực được bằng chứng thư số này nữa.",
-        f"The system {format_system(system)} will no longer authenticate with this certificate.",
+        "The system {system} will no longer authenticate with this certificate.",
+        system=format_system(system),
     )
     return ActionPlan(apply=apply, summary=summary, facts=[("SHA-256", digest)])
 
@@ -233,7 +227,7 @@ def _describe_scopes(request: ConsoleRequest, scopes: frozenset[AccessScope]) ->
 
 
 def _describe_expiry(request: ConsoleRequest, days: int | None) -> tuple[str, str]:
-    never = request.say("không thời hạn", "no expiry")
+    never = request.say("no expiry")
     expiry = format_date(request.now + timedelta(days=days)) if days else never
     return request.say(_EXPIRY_LABEL), expiry
 
@@ -242,8 +236,7 @@ def _list_rotation_warnings(request: ConsoleRequest, given: FormInput) -> list[s
     overlap = timedelta(days=request.installation.settings.access.overlap_days)
     end = format_date(request.now + overlap)
     warning = request.say(
-        f"Thông tin xác thực cùng loại đã cấp trước đây sẽ hết hạn chậm nhất vào ngày {end}.",
-        f"The system’s earlier credentials of this type will expire by {end}.",
+        "The system’s earlier credentials of this type will expire by {end}.", end=end
     )
     return [warning] if given["rotate"] else []
 
@@ -251,20 +244,16 @@ def _list_rotation_warnings(request: ConsoleRequest, given: FormInput) -> list[s
 def _list_next_steps(request: ConsoleRequest, system: System) -> list[tuple[str, str]]:
     offices = get_current_directory(request).list_system_offices(system.system_id, request.now)
     code = offices[0].code if len(offices) == 1 else None
-    text = request.say(
-        "Bước tiếp theo: đăng ký chứng thư số", "Next step: register a signing certificate"
-    )
+    text = request.say("Next step: register a signing certificate")
     return [
         (text, request.link("/admin/certificate/register", office=code)),
         build_system_link(request, system.system_id),
     ]
 
 
-def _build_days_field(vi: str, en: str) -> FormField:
-    label = BilingualText(vi="Thời hạn (ngày)", en="Validity in days")
-    return FormField(
-        "days", label, FieldKind.NUMBER, required=False, help=BilingualText(vi=vi, en=en)
-    )
+def _build_days_field(text: BilingualText) -> FormField:
+    label = localize("Validity in days")
+    return FormField("days", label, FieldKind.NUMBER, required=False, help=text)
 
 
 _SCOPES_FIELD: Final = FormField(
@@ -272,27 +261,18 @@ _SCOPES_FIELD: Final = FormField(
     _SCOPES_LABEL,
     FieldKind.CHOICES,
     required=False,
-    help=BilingualText(
-        vi="Nếu không chọn, hệ thống được gửi, nhận văn bản và tra cứu danh mục.",
-        en="If you select none, the system can send, receive and read the directory.",
-    ),
+    help=localize("If you select none, the system can send, receive and read the directory."),
     choices=list(SCOPE_LABELS.items()),
 )
 _ROTATE_FIELD: Final = FormField(
     "rotate",
-    BilingualText(
-        vi="Thay thế: thông tin xác thực cũ hết hạn sau thời gian chuyển tiếp",
-        en="Rotate: earlier credentials expire after the overlap period",
-    ),
+    localize("Rotate: earlier credentials expire after the overlap period"),
     FieldKind.CHECKBOX,
     required=False,
 )
-_NOTE_FIELD: Final = FormField("note", BilingualText(vi="Ghi chú", en="Note"), required=False)
-_ID_LABEL: Final = BilingualText(vi="Mã số thông tin xác thực", en="Credential id")
-_REVOCATION_DESCRIPTION: Final = BilingualText(
-    vi="Việc thu hồi có hiệu lực trong vòng một giây.",
-    en="The revocation takes effect within a second.",
-)
+_NOTE_FIELD: Final = FormField("note", localize("Note"), required=False)
+_ID_LABEL: Final = localize("Credential id")
+_REVOCATION_DESCRIPTION: Final = localize("The revocation takes effect within a second.")
 
 FORMS: Final = (
     AdminForm(
@@ -300,16 +280,13 @@ FORMS: Final = (
         command="system token new",
         has_secrets=True,
         section=SECTION,
-        description=BilingualText(
-            vi="Hệ thống dùng mã truy cập để gọi API của Trục. Mã chỉ hiển thị một lần.",
-            en="A system uses an access token to call the API. The token is shown only once.",
+        description=localize(
+            "A system uses an access token to call the API. The token is shown only once."
         ),
         fields=(
             SYSTEM_FIELD,
             _SCOPES_FIELD,
-            _build_days_field(
-                "Để trống nếu dùng thời hạn mặc định.", "Leave this empty to use the default."
-            ),
+            _build_days_field(localize("Leave this empty to use the default.")),
             _ROTATE_FIELD,
             _NOTE_FIELD,
         ),
@@ -331,26 +308,19 @@ FORMS: Final = (
         command="system secret new",
         has_secrets=True,
         section=SECTION,
-        description=BilingualText(
-            vi="Hệ thống kết nối qua VXP dùng khóa này để ký các yêu cầu gửi tới Trục.",
-            en="A system that connects through VXP signs its requests with a shared secret.",
+        description=localize(
+            "A system that connects through VXP signs its requests with a shared secret."
         ),
         fields=(
             SYSTEM_FIELD,
             FormField(
                 "secret",
-                BilingualText(
-                    vi="Khóa mà hệ thống đang dùng", en="Secret that the system already uses"
-                ),
+                localize("Secret that the system already uses"),
                 FieldKind.SECRET,
                 required=False,
-                help=BilingualText(
-                    vi="Để trống để tạo khóa mới.", en="Leave this empty to generate a secret."
-                ),
+                help=localize("Leave this empty to generate a secret."),
             ),
-            _build_days_field(
-                "Để trống nếu khóa không có thời hạn.", "Leave this empty for no expiry."
-            ),
+            _build_days_field(localize("Leave this empty for no expiry.")),
             _ROTATE_FIELD,
             _NOTE_FIELD,
         ),
@@ -371,18 +341,15 @@ FORMS: Final = (
         path="/admin/client-certificate/bind",
         command="system certificate bind",
         section=SECTION,
-        description=BilingualText(
-            vi="Hệ thống có thể xác thực bằng một chứng thư số đã đăng ký thay cho mã truy cập.",
-            en="A system can authenticate with a registered certificate instead of an access "
-            "token.",
+        description=localize(
+            "A system can authenticate with a registered certificate instead of an access token."
         ),
         fields=(
             SYSTEM_FIELD,
             DIGEST_FIELD,
             _SCOPES_FIELD,
             _build_days_field(
-                "Để trống nếu sử dụng đến khi chứng thư số hết hạn.",
-                "Leave this empty to use the certificate until it expires.",
+                localize("Leave this empty to use the certificate until it expires."),
             ),
         ),
         prepare=_prepare_bind,
@@ -392,10 +359,7 @@ FORMS: Final = (
         path="/admin/client-certificate/release",
         command="system certificate release",
         section=SECTION,
-        description=BilingualText(
-            vi="Cơ quan vẫn ký được văn bản bằng chứng thư số này.",
-            en="Offices can still sign documents with the certificate.",
-        ),
+        description=localize("Offices can still sign documents with the certificate."),
         fields=(SYSTEM_FIELD, DIGEST_FIELD),
         prepare=_prepare_release,
         is_scoped=True,

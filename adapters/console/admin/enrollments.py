@@ -34,7 +34,7 @@ from adapters.console.naming import get_current_directory, make_office_lookup_by
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, build_download_response
 from adapters.web.uploads import UploadedFile
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import VietnameseFirstText, localize
 from axis.directory.values import Office
 from axis.envelope.filenames import make_safe_filenames
 from axis.errors import AxisError
@@ -55,16 +55,16 @@ from axis.trust.certificates import (
 if TYPE_CHECKING:
     from axis.store.enrollment import EnrollmentRecord
 
-SECTION: Final = VietnameseFirstText(vi="Đăng ký kết nối", en="Enrollments")
-LIST_TITLE: Final = VietnameseFirstText(vi="Danh sách đăng ký kết nối", en="List of enrollments")
+SECTION: Final = VietnameseFirstText.from_text(localize("Enrollments"))
+LIST_TITLE: Final = VietnameseFirstText.from_text(localize("List of enrollments"))
 #: The style and the label of each state.
 ENROLLMENT_STATES: Final = {
-    "requested": ("held", BilingualText(vi="chờ phê duyệt", en="waiting for approval")),
-    "offered": ("routed", BilingualText(vi="chờ cơ quan gửi yêu cầu", en="waiting for the office")),
-    "approved": ("confirmed", BilingualText(vi="đã phê duyệt", en="approved")),
-    "collected": ("confirmed", BilingualText(vi="đã kết nối", en="enrolled")),
-    "rejected": ("ended", BilingualText(vi="đã từ chối", en="rejected")),
-    "over": ("ended", BilingualText(vi="đã hết hạn", en="expired")),
+    "requested": ("held", localize("waiting for approval")),
+    "offered": ("routed", localize("waiting for the office")),
+    "approved": ("confirmed", localize("approved")),
+    "collected": ("confirmed", localize("enrolled")),
+    "rejected": ("ended", localize("rejected", context="administration")),
+    "over": ("ended", localize("expired", context="validity")),
 }
 _DEFAULT_DAYS: Final = 7
 
@@ -105,10 +105,8 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         codes = {each: token.text for each, token in offered.items()}
         return ActionResult(
             message=say(
-                "Đã tạo gói đăng ký kết nối. Hãy gửi gói cho cơ quan. Cơ quan chọn gói trong Hộp "
-                "thư văn bản rồi gọi điện đọc mã vân tay, và bạn phê duyệt yêu cầu.",
                 "The enrollment bundle was created. Send it to the office, which chooses it in its "
-                "mailbox and calls you with its fingerprint. You then approve its request.",
+                "mailbox and calls you with its fingerprint. You then approve its request."
             ),
             download=UploadedFile(
                 make_safe_filenames([f"{office.code}.{'zip' if is_many else 'toml'}"])[0],
@@ -120,15 +118,12 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     named = format_office(office)
     if is_many:
-        named = say(f"từng xã thuộc {named}", f"each commune of {named}")
+        named = say("each commune of {named}", named=named)
     return ActionPlan(
         apply=apply,
-        summary=say(
-            f"Gói đăng ký kết nối sẽ được tạo cho {named}.",
-            f"An enrollment bundle will be created for {named}.",
-        ),
+        summary=say("An enrollment bundle will be created for {named}.", named=named),
         facts=[
-            (say("Số xã", "Communes"), len(systems)) if is_many else (say(SYSTEM_LABEL), system_id),
+            (say("Communes"), len(systems)) if is_many else (say(SYSTEM_LABEL), system_id),
             (say(_URL_FIELD.label), url),
             (say(_DAYS_LABEL), days),
         ],
@@ -174,8 +169,8 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         earlier = [
             (
                 say(
-                    f"Sau khi cơ quan đã dùng đăng ký mới, thu hồi đăng ký cũ ({other.id})",
-                    f"Once the office uses the new enrollment, revoke the earlier one ({other.id})",
+                    "Once the office uses the new enrollment, revoke the earlier one ({id})",
+                    id=other.id,
                 ),
                 request.link("/admin/enrollment/reject", enrollment_id=other.id),
             )
@@ -183,10 +178,9 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         ]
         return ActionResult(
             message=say(
-                f"Đã phê duyệt. Hộp thư mới của {named} sẽ tự hoàn tất việc đăng ký. Nếu cơ quan "
-                "đang chuyển sang USB token, văn thư cần gửi lại biểu mẫu đó.",
-                f"The request was approved. A new mailbox of {named} finishes automatically. To "
+                "The request was approved. A new mailbox of {named} finishes automatically. To "
                 "move to a USB token, the clerk must submit that form again.",
+                named=named,
             ),
             links=[*earlier, build_system_link(request, system_id), _build_list_link(request)],
         )
@@ -194,10 +188,10 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Mã vân tay của khóa trùng khớp. {named} sẽ được kết nối qua hệ thống {system_id} "
-            "và ký văn bản bằng chứng thư số này.",
-            f"The key fingerprint matches. {named} will be connected through the system "
-            f"{system_id} and will sign with this certificate.",
+            "The key fingerprint matches. {named} will be connected through the system "
+            "{system_id} and will sign with this certificate.",
+            named=named,
+            system_id=system_id,
         ),
         facts=facts,
         warnings=[*warnings, *_list_replacement_warnings(request, office, system_id)],
@@ -214,29 +208,20 @@ def _prepare_reject(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         certificate = steps.reject_enrollment(engine, enrollment.id, why=given.why, by=by, now=now)
         links = [_build_list_link(request)]
         if certificate is not None:
-            text = say(
-                "Nếu khóa riêng cũng bị mất, hãy thu hồi chứng thư số",
-                "If the private key was also lost, revoke the certificate",
-            )
+            text = say("If the private key was also lost, revoke the certificate")
             digest = certificate.sha256.hex()
             links.insert(0, (text, request.link("/admin/certificate/revoke", digest=digest)))
-        message = say("Đã từ chối đăng ký kết nối.", "The enrollment was rejected.")
+        message = say("The enrollment was rejected.")
         return ActionResult(message=message, links=links)
 
-    token_warning = say(
-        "Mã truy cập của phần mềm kết nối sẽ bị thu hồi.",
-        "The agent’s access token will be revoked.",
-    )
+    token_warning = say("The agent’s access token will be revoked.")
     _, state = ENROLLMENT_STATES[steps.get_display_state(enrollment, now)]
     return ActionPlan(
         apply=apply,
-        summary=say(
-            f"Đăng ký kết nối của {named} sẽ bị từ chối.",
-            f"The enrollment of {named} will be rejected.",
-        ),
+        summary=say("The enrollment of {named} will be rejected.", named=named),
         facts=[
             (say(SYSTEM_LABEL), enrollment.system_id),
-            (say("Trạng thái", "State"), say(state)),
+            (say("State"), say(state)),
         ],
         warnings=[token_warning] if enrollment.token_id else [],
     )
@@ -271,8 +256,8 @@ def _list_replacement_warnings(
     if current is None or current.system_id == system_id:
         return []
     warning = request.say(
-        f"Sau khi được phê duyệt, cơ quan sẽ thôi dùng hệ thống {format_system(current)}.",
-        f"After the approval, the office will stop using the system {format_system(current)}.",
+        "After the approval, the office will stop using the system {current}.",
+        current=format_system(current),
     )
     return [warning]
 
@@ -281,39 +266,32 @@ def _build_list_link(request: ConsoleRequest) -> tuple[str, str]:
     return request.say(LIST_TITLE), request.link("/admin/enrollments")
 
 
-_DAYS_LABEL: Final = BilingualText(
-    vi="Thời hạn của gói (ngày)", en="Validity of the bundle in days"
-)
+_DAYS_LABEL: Final = localize("Validity of the bundle in days")
 _ID_FIELD: Final = FormField(
     "enrollment_id",
-    BilingualText(vi="Mã đăng ký", en="Enrollment id"),
+    localize("Enrollment id"),
     max_length=12,
     explain=_name_enrolled_office,
 )
 _URL_FIELD: Final = FormField(
     "url",
-    BilingualText(vi="Địa chỉ của Trục", en="Address of the axis"),
+    localize("Address of the axis", context="administration"),
     required=False,
     is_needed=lambda request: not request.installation.settings.gateway.url,
-    help=BilingualText(
-        vi="Địa chỉ mà cơ quan dùng để kết nối. Mặc định là địa chỉ công khai, nếu đã cấu hình.",
-        en="The office connects to this URL. The default is the public address, if one is "
-        "configured.",
+    help=localize(
+        "The office connects to this URL. The default is the public address, if one is configured."
     ),
 )
 _CERTIFICATE_FIELD: Final = FormField(
     "certificate",
-    BilingualText(vi="Tệp chứng thư số", en="Certificate file"),
+    localize("Certificate file"),
     FieldKind.FILE,
     required=False,
     is_needed=lambda request: any(
         each.id == request.text("enrollment_id") and each.certificate_der is None
         for each in list_visible_enrollments(request)
     ),
-    help=BilingualText(
-        vi="Chỉ cần khi cơ quan gửi yêu cầu cấp chứng thư số (CSR).",
-        en="This is needed only if the office sent a certificate signing request (CSR).",
-    ),
+    help=localize("This is needed only if the office sent a certificate signing request (CSR)."),
     accept=CERTIFICATE_SUFFIXES,
     extract=extract_certificate,
 )
@@ -324,9 +302,8 @@ FORMS: Final = (
         command="enrollment new",
         has_secrets=True,
         section=SECTION,
-        description=BilingualText(
-            vi="Cơ quan dùng gói này để đăng ký phần mềm kết nối. Yêu cầu vẫn cần được phê duyệt.",
-            en="An office enrolls its agent with this bundle. Its request must still be approved.",
+        description=localize(
+            "An office enrolls its agent with this bundle. Its request must still be approved."
         ),
         fields=(
             OFFICE_FIELD,
@@ -334,36 +311,25 @@ FORMS: Final = (
                 "system_id",
                 SYSTEM_LABEL,
                 required=False,
-                help=BilingualText(
-                    vi="Để trống để tạo mã hệ thống từ mã định danh của cơ quan.",
-                    en="Leave this empty to derive the id from the office code.",
-                ),
+                help=localize("Leave this empty to derive the id from the office code."),
             ),
             FormField(
                 "communes",
-                BilingualText(
-                    vi="Tạo gói cho tất cả các xã trực thuộc",
-                    en="Create bundles for all its communes",
-                ),
+                localize("Create bundles for all its communes"),
                 FieldKind.CHECKBOX,
                 required=False,
-                help=BilingualText(
-                    vi="Các xã đã có phần mềm kết nối được bỏ qua. Các gói nằm trong một tệp ZIP.",
-                    en="Communes that have an agent are skipped. The bundles come in one ZIP "
-                    "archive.",
+                help=localize(
+                    "Communes that have an agent are skipped. The bundles come in one ZIP archive."
                 ),
             ),
             _URL_FIELD,
             FormField(
                 "ca",
-                BilingualText(
-                    vi="Chứng thư số của CA cấp TLS cho Trục", en="CA of the axis’s TLS certificate"
-                ),
+                localize("CA of the axis’s TLS certificate"),
                 FieldKind.FILE,
                 required=False,
-                help=BilingualText(
-                    vi="Chỉ cần với CA nội bộ. Tệp chỉ được đưa vào gói đăng ký.",
-                    en="This is needed only for a private CA, and is only copied into the bundle.",
+                help=localize(
+                    "This is needed only for a private CA, and is only copied into the bundle."
                 ),
                 accept=CERTIFICATE_SUFFIXES,
                 extract=_extract_authorities,
@@ -373,9 +339,7 @@ FORMS: Final = (
                 _DAYS_LABEL,
                 FieldKind.NUMBER,
                 required=False,
-                help=BilingualText(
-                    vi=f"Mặc định là {_DEFAULT_DAYS} ngày.", en=f"The default is {_DEFAULT_DAYS}."
-                ),
+                help=localize("The default is {default_days}.", default_days=_DEFAULT_DAYS),
                 maximum=90,
             ),
         ),
@@ -386,19 +350,15 @@ FORMS: Final = (
         path="/admin/enrollment/approve",
         command="enrollment approve",
         section=SECTION,
-        description=BilingualText(
-            vi="Hãy gọi điện cho cơ quan và nhập mã vân tay của khóa mà cơ quan đọc cho bạn.",
-            en="Call the office and enter the key fingerprint that it reads out to you.",
+        description=localize(
+            "Call the office and enter the key fingerprint that it reads out to you."
         ),
         fields=(
             _ID_FIELD,
             FormField(
                 "fingerprint",
-                BilingualText(vi="Mã vân tay của khóa", en="Key fingerprint"),
-                help=BilingualText(
-                    vi="Ví dụ: 9c41-e2aa-07b1-55d0-f3c2.",
-                    en="For example 9c41-e2aa-07b1-55d0-f3c2.",
-                ),
+                localize("Key fingerprint"),
+                help=localize("For example 9c41-e2aa-07b1-55d0-f3c2."),
                 max_length=40,
             ),
             _CERTIFICATE_FIELD,
@@ -411,9 +371,7 @@ FORMS: Final = (
         path="/admin/enrollment/reject",
         command="enrollment reject",
         section=SECTION,
-        description=BilingualText(
-            vi="Cơ quan sẽ thấy lý do mà bạn nhập.", en="The office will see your reason."
-        ),
+        description=localize("The office will see your reason."),
         fields=(_ID_FIELD,),
         prepare=_prepare_reject,
         is_scoped=True,

@@ -20,7 +20,7 @@ from adapters.console.admin.office_fields import build_office_field
 from adapters.console.naming import get_current_directory, make_office_lookup_by_code
 from adapters.console.request import ConsoleRequest
 from axis.background import BackgroundCall
-from axis.bilingual import BilingualText, untranslated
+from axis.bilingual import localize, untranslated
 from axis.errors import AxisError
 from axis.operations.alerts.recipients import MAIL_RECORD, load_mail_settings, merge_mail_settings
 from axis.operations.alerts.send import check_alert_settings
@@ -33,13 +33,13 @@ from axis.services.installation.records import name_secret_file, replace_secret_
 from axis.services.peers.trial_document import find_test_system, send_test_document
 from axis.settings import Settings
 
-SECTION: Final = BilingualText(vi="Cài đặt và cảnh báo", en="Installation and alerts")
+SECTION: Final = localize("Installation and alerts")
 #: The console has few threads, so a page does not wait for a server that hangs.
 _TEST_PATIENCE_S: Final = 5.0
-_SERVER_LABEL: Final = BilingualText(vi="Máy chủ thư (SMTP)", en="Mail server (SMTP)")
-_MAIL_LABEL: Final = BilingualText(vi="Địa chỉ thư nhận cảnh báo", en="Recipients of alerts")
-_SENDER_LABEL: Final = BilingualText(vi="Nơi gửi (trong tỉnh)", en="Local sender")
-_RECIPIENT_LABEL: Final = BilingualText(vi="Nơi nhận (qua Trục quốc gia)", en="Outside recipient")
+_SERVER_LABEL: Final = localize("Mail server (SMTP)")
+_MAIL_LABEL: Final = localize("Recipients of alerts")
+_SENDER_LABEL: Final = localize("Local sender")
+_RECIPIENT_LABEL: Final = localize("Outside recipient")
 
 
 def _prepare_keys(request: ConsoleRequest, given: FormInput) -> ActionPlan:
@@ -49,14 +49,11 @@ def _prepare_keys(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     files = dict.fromkeys(path for _, path in list_secret_files(request.installation.settings))
     return ActionPlan(
         # The record of the action is the whole result.
-        apply=lambda: ActionResult(message=say("Đã ghi nhận.", "Your statement was recorded.")),
-        summary=say(
-            "Bạn xác nhận rằng mỗi nơi đều có một bản sao của các tệp sau.",
-            "You confirm that each of the two places has a copy of these files.",
-        ),
+        apply=lambda: ActionResult(message=say("Your statement was recorded.")),
+        summary=say("You confirm that each of the two places has a copy of these files."),
         facts=[
-            *((say("Nơi cất giữ", "Place"), place) for place in given.values.values()),
-            *((say("Tệp", "File"), path) for path in files),
+            *((say("Place"), place) for place in given.values.values()),
+            *((say("File"), path) for path in files),
         ],
     )
 
@@ -94,10 +91,7 @@ def _prepare_alerts(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     return ActionPlan(
         apply=apply,
-        summary=say(
-            "Cảnh báo sẽ được gửi tới các địa chỉ này, bắt đầu bằng một thư thử.",
-            "Alerts will be sent to these addresses, starting with a test message.",
-        ),
+        summary=say("Alerts will be sent to these addresses, starting with a test message."),
         facts=[
             (say(_MAIL_LABEL), ", ".join(recipients)),
             (say(_SERVER_LABEL), f"{host}:{given['smtp_port']}"),
@@ -118,19 +112,19 @@ def _test_alerts(request: ConsoleRequest) -> ActionResult:
             partial(send_test_alerts, engine, settings), timeout_s=_TEST_PATIENCE_S
         )
     except TimeoutError:
-        vi = "Máy chủ chưa phản hồi. Trục vẫn tiếp tục gửi và sẽ báo ở trang tổng quan nếu có lỗi."
-        en = "A server has not answered yet. Sending continues, and the overview shows any failure."
-        return ActionResult(message=request.say(vi, en), is_failure=True)
+        message = request.say(
+            "A server has not answered yet. Sending continues, and the overview shows any failure."
+        )
+        return ActionResult(message=message, is_failure=True)
     if error := next((error for _, error in results if error), None):
-        text = request.say("Sửa thông tin gửi cảnh báo", "Correct the settings")
+        text = request.say("Correct the settings")
         return ActionResult(
             message=error.refusal.text(request.lang),
             is_failure=True,
             links=[(text, request.link("/admin/alert/set"))],
         )
-    vi = "Đã gửi cảnh báo thử. Hãy hỏi người nhận xem thư đã đến chưa."
-    en = "The test alert was sent. Ask its recipients whether it has arrived."
-    return ActionResult(message=request.say(vi, en))
+    message = request.say("The test alert was sent. Ask its recipients whether it has arrived.")
+    return ActionResult(message=message)
 
 
 def _prepare_test_document(request: ConsoleRequest, given: FormInput) -> ActionPlan:
@@ -147,17 +141,16 @@ def _prepare_test_document(request: ConsoleRequest, given: FormInput) -> ActionP
         package_id = send_test_document(
             installation.engine, installation.settings, system_id, sender.code, recipient.code
         )
-        text = say("Theo dõi văn bản", "Follow the document")
+        text = say("Follow the document")
         return ActionResult(
-            message=say("Đã gửi văn bản thử.", "The test document was submitted."),
+            message=say("The test document was submitted."),
             links=[(text, request.link(f"/document/{package_id}"))],
         )
 
     return ActionPlan(
         apply=apply,
         summary=say(
-            "Một văn bản chưa ký số, ghi rõ là văn bản thử, sẽ thực sự được gửi tới nơi nhận.",
-            "An unsigned document that is marked as a test will really be sent to the recipient.",
+            "An unsigned document that is marked as a test will really be sent to the recipient."
         ),
         facts=[(say(_SENDER_LABEL), sender), (say(_RECIPIENT_LABEL), recipient)],
         # It changes with each document, so that a reloaded page does not send another one.
@@ -171,15 +164,13 @@ FORMS: Final = (
         path="/admin/keys/confirm",
         command="keys confirm",
         section=SECTION,
-        description=BilingualText(
-            vi="Không thể tạo lại các tệp khóa được liệt kê khi kết thúc cài đặt, và trang quản "
-            "trị không cho tải các tệp này. Hãy ghi lại nơi cất giữ hai bản sao ngoại tuyến.",
-            en="The key files that were listed at the end of the set-up cannot be recreated, and "
-            "the console never hands them out. Record where their two offline copies are kept.",
+        description=localize(
+            "The key files that were listed at the end of the set-up cannot be recreated, and the "
+            "console never hands them out. Record where their two offline copies are kept."
         ),
         fields=(
-            FormField("first_place", BilingualText(vi="Két thứ nhất", en="First safe")),
-            FormField("second_place", BilingualText(vi="Két thứ hai", en="Second safe")),
+            FormField("first_place", localize("First safe")),
+            FormField("second_place", localize("Second safe")),
         ),
         prepare=_prepare_keys,
     ),
@@ -187,31 +178,26 @@ FORMS: Final = (
         path="/admin/alert/set",
         command="alert set",
         section=SECTION,
-        description=BilingualText(
-            vi="Trục gửi thư khi có sự cố cần xử lý. Phân cách các địa chỉ bằng dấu phẩy.",
-            en="The axis sends a message when a problem needs you. Separate addresses by commas.",
+        description=localize(
+            "The axis sends a message when a problem needs you. Separate addresses by commas."
         ),
         fields=(
             FormField("mail_to", _MAIL_LABEL, max_length=500),
-            FormField("mail_from", BilingualText(vi="Địa chỉ gửi", en="Sender’s address")),
+            FormField("mail_from", localize("Sender’s address")),
             FormField("smtp_host", _SERVER_LABEL),
-            FormField(
-                "smtp_port", BilingualText(vi="Cổng", en="Port"), FieldKind.NUMBER, maximum=65535
-            ),
+            FormField("smtp_port", localize("Port"), FieldKind.NUMBER, maximum=65535),
             FormField(
                 "smtp_security",
-                BilingualText(vi="Mã hóa", en="Encryption"),
+                localize("Encryption"),
                 FieldKind.CHOICE,
                 choices=[
                     ("starttls", untranslated("STARTTLS")),
                     ("tls", untranslated("TLS")),
-                    ("none", BilingualText(vi="không mã hóa", en="none")),
+                    ("none", localize("none", context="encryption")),
                 ],
             ),
-            _optional("smtp_user", BilingualText(vi="Tên đăng nhập", en="User name")),
-            _optional(
-                "smtp_password", BilingualText(vi="Mật khẩu", en="Password"), FieldKind.SECRET
-            ),
+            _optional("smtp_user", localize("User name")),
+            _optional("smtp_password", localize("Password"), FieldKind.SECRET),
         ),
         prepare=_prepare_alerts,
         prefill=_prefill_alerts,
@@ -221,16 +207,11 @@ FORMS: Final = (
         path="/admin/alert/test",
         command="alert test",
         section=SECTION,
-        description=BilingualText(
-            vi="Kiểm tra cảnh báo có đến được người nhận hay không.",
-            en="Find out whether alerts reach their recipients.",
-        ),
+        description=localize("Find out whether alerts reach their recipients."),
         fields=(),
         prepare=lambda request, _: ActionPlan(
             apply=partial(_test_alerts, request),
-            summary=request.say(
-                "Mỗi người nhận sẽ nhận một thư.", "Each recipient gets a message."
-            ),
+            summary=request.say("Each recipient gets a message."),
         ),
         kinds=OPERATORS,
     ),
@@ -238,10 +219,9 @@ FORMS: Final = (
         path="/admin/peer/test",
         command="send",
         section=links.SECTION,
-        title=BilingualText(vi="Gửi văn bản thử", en="Send a test document"),
-        description=BilingualText(
-            vi="Hãy thống nhất trước với nơi nhận và đề nghị họ gửi lại một văn bản.",
-            en="Agree on the test with the recipient first, and ask for a document in return.",
+        title=localize("Send a test document"),
+        description=localize(
+            "Agree on the test with the recipient first, and ask for a document in return."
         ),
         fields=(
             build_office_field("sender", _SENDER_LABEL),

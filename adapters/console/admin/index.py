@@ -20,35 +20,35 @@ from adapters.console.admin.directory import (
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 
 #: Pages that list objects, each with its section, title, and availability to province accounts.
 _LIST_PAGES: Final[tuple[tuple[str, BilingualText, BilingualText, bool], ...]] = (
     (
         "/systems",
         systems.SECTION,
-        BilingualText(vi="Danh sách hệ thống", en="List of systems"),
+        localize("List of systems"),
         True,
     ),
-    ("/start", first_steps.SECTION, BilingualText(vi="Các bước cài đặt", en="Checklist"), False),
+    ("/start", first_steps.SECTION, localize("Checklist"), False),
     ("/certificates", certificates.SECTION, certificates.LIST_TITLE, True),
     ("/admin/enrollments", enrollments.SECTION, enrollments.LIST_TITLE, True),
     (
         groups.LIST_PATH,
         groups.SECTION,
-        BilingualText(vi="Danh sách nhóm", en="List of groups"),
+        localize("List of groups"),
         True,
     ),
     (
         "/admin/accounts",
         accounts.SECTION,
-        BilingualText(vi="Danh sách tài khoản", en="List of accounts"),
+        localize("List of accounts"),
         True,
     ),
     (
         "/admin/quarantine",
         quarantine.SECTION,
-        BilingualText(vi="Tệp bị chặn", en="Blocked files"),
+        localize("Blocked files"),
         False,
     ),
 )

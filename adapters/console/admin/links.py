@@ -29,7 +29,7 @@ from adapters.peer.process import refuse_held_item
 from adapters.web.rendering import format_date
 from adapters.web.uploads import UploadedFile
 from axis.addresses import redact_address
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.services.installation.records import name_secret_file, replace_secret_file
 from axis.services.peers.check_offices import choose_check_offices
 from axis.services.peers.links import PeerRecord, add_peer, list_vxp_links, require_vxp_link
@@ -42,9 +42,9 @@ from axis.services.peers.vxp_held import (
 )
 from axis.trust.certificates import parse_certificates, refuse_private_keys
 
-SECTION: Final = BilingualText(vi="Trục quốc gia", en="National axis")
-_URL_LABEL: Final = BilingualText(vi="Địa chỉ API của Trục quốc gia", en="Address of its VXP API")
-_ID_LABEL: Final = BilingualText(vi="Mã hệ thống được cấp (SystemId)", en="Our system ID there")
+SECTION: Final = localize("National axis")
+_URL_LABEL: Final = localize("Address of its VXP API")
+_ID_LABEL: Final = localize("Our system ID there", context="administration")
 
 
 def list_links(request: ConsoleRequest) -> list[PeerRecord]:
@@ -61,10 +61,10 @@ def _prefill(request: ConsoleRequest) -> dict[str, str]:
     return {"system_id": peer.system_id, "url": url, "vxp_system_id": peer.vxp_system_id or ""}
 
 
-def _finish(request: ConsoleRequest, given: FormInput, vi: str, en: str) -> ActionResult:
-    text = request.say("Xem trạng thái liên kết", "View the state of the link")
+def _finish(request: ConsoleRequest, given: FormInput, message: BilingualText) -> ActionResult:
+    text = request.say("View the state of the link")
     links = [(text, request.link("/link", system=given["system_id"]))]
-    return ActionResult(message=request.say(vi, en), links=links)
+    return ActionResult(message=request.say(message), links=links)
 
 
 def _extract_authorities(file: UploadedFile) -> UploadedFile:
@@ -99,22 +99,20 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             for name, path in paths.items():
                 files.enter_context(replace_secret_file(path, contents[name]))
             add()
-        vi = "Đã lưu liên kết. Trục sẽ kết nối sau vài giây."
-        return _finish(request, given, vi, "The link was saved. It connects within a few seconds.")
+        return _finish(
+            request, given, localize("The link was saved. It connects within a few seconds.")
+        )
 
     last_day = format_date(given.get_date("until"))
-    plain = say(
-        "Địa chỉ không dùng HTTPS nên văn bản không được mã hóa trên đường truyền.",
-        "The address does not use HTTPS, so documents travel unencrypted.",
-    )
+    plain = say("The address does not use HTTPS, so documents travel unencrypted.")
     return ActionPlan(
         apply=apply,
         effect=create_guard(request, "peer add").rehearse(add),
-        summary=say(f"Liên kết {system_id} sẽ được lưu.", f"The link {system_id} will be saved."),
+        summary=say("The link {system_id} will be saved.", system_id=system_id),
         facts=[
             (say(_URL_LABEL), peer.url),
             (say(_ID_LABEL), peer.vxp_system_id),
-            (say(_UNSIGNED_LABEL), last_day if end else say("không thay đổi", "unchanged")),
+            (say(_UNSIGNED_LABEL), last_day if end else say("unchanged")),
         ],
         warnings=[] if peer.url.lower().startswith("https:") else [plain],
     )
@@ -126,13 +124,10 @@ def _prepare_sync(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         request_office_list(engine, peer.system_id, accept_short=bool(given["accept_short"]))
-        vi, en = "Việc đồng bộ sẽ bắt đầu sau vài giây.", "The synchronisation starts in a moment."
-        return _finish(request, given, vi, en)
+        return _finish(request, given, localize("The synchronisation starts in a moment."))
 
     url = redact_address(peer.url)
-    summary = request.say(
-        f"Danh mục cơ quan sẽ được tải từ {url}.", f"The offices will be read from {url}."
-    )
+    summary = request.say("The offices will be read from {url}.", url=url)
     return ActionPlan(apply=apply, summary=summary)
 
 
@@ -145,25 +140,27 @@ def _prepare_check(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         start_check(engine, request.installation.settings, peer, offices)
-        vi = "Đang kiểm tra. Việc này có thể mất vài phút."
-        return _finish(request, given, vi, "The check has started. It can take a few minutes.")
+        return _finish(
+            request, given, localize("The check has started. It can take a few minutes.")
+        )
 
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Tối đa {count} gói tin thử sẽ được gửi qua {url}, trong đó có gói tin cố ý sai.",
-            f"Up to {count} test packages will be sent through {url}. Some are invalid.",
+            "Up to {count} test packages will be sent through {url}. Some are invalid.",
+            count=count,
+            url=url,
         ),
-        facts=[(say("Cơ quan tham gia", "Participant"), name(own[0])) for own in offices.codes],
+        facts=[(say("Participant"), name(own[0])) for own in offices.codes],
     )
 
 
 def _describe_held_item(request: ConsoleRequest, item: HeldItem) -> list[tuple[str, object]]:
     say, name = request.say, make_office_lookup_by_code(get_current_directory(request), request.now)
     return [
-        (say("Nơi gửi", "Sender"), name(item.sender)),
-        *((say("Nơi nhận", "Recipient"), name(code)) for code in item.recipients.split(", ")),
-        (say("Nguyên nhân", "Cause"), item.refusal.text(request.lang)),
+        (say("Sender"), name(item.sender)),
+        *((say("Recipient"), name(code)) for code in item.recipients.split(", ")),
+        (say("Cause"), item.refusal.text(request.lang)),
     ]
 
 
@@ -175,13 +172,13 @@ def _prepare_retry(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         facts = _describe_held_item(request, items[0])
     else:
         items = list_held_items(engine, system_id)
-        facts = [(say("Số gói tin", "Packages"), len(items))]
+        facts = [(say("Packages"), len(items))]
 
     def apply() -> ActionResult:
         schedule_retry(engine, items, request.now)
-        return _finish(request, given, "Trục sẽ thử lại sau vài giây.", "The retry starts shortly.")
+        return _finish(request, given, localize("The retry starts shortly."))
 
-    summary = say("Trục sẽ thử tiếp nhận lại.", "The axis will try to accept this again.")
+    summary = say("The axis will try to accept this again.")
     return ActionPlan(apply=apply, summary=summary, facts=facts)
 
 
@@ -192,22 +189,18 @@ def _prepare_refusal(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         refuse_held_item(engine, settings, peer, item, is_reported=is_reported)
-        return _finish(request, given, "Đã từ chối gói tin.", "The package was refused.")
+        return _finish(request, given, localize("The package was refused."))
 
     if is_reported:
-        summary = say("Nơi gửi sẽ thấy việc gửi thất bại.", "The sender will see a failure.")
+        summary = say("The sender will see a failure.")
     else:
-        summary = say("Nơi gửi sẽ không được thông báo.", "The sender will not be notified.")
+        summary = say("The sender will not be notified.")
     return ActionPlan(apply=apply, summary=summary, facts=_describe_held_item(request, item))
 
 
-_UNSIGNED_LABEL: Final = BilingualText(
-    vi="Nhận gói tin chưa ký số đến hết ngày", en="Accept unsigned packages until"
-)
-_LINK_FIELD: Final = FormField("system_id", BilingualText(vi="Mã liên kết", en="Link id"))
-_PACKAGE_FIELD: Final = FormField(
-    "doc_id", BilingualText(vi="Mã gói tin tại Trục quốc gia", en="Package id at the national axis")
-)
+_UNSIGNED_LABEL: Final = localize("Accept unsigned packages until")
+_LINK_FIELD: Final = FormField("system_id", localize("Link id"))
+_PACKAGE_FIELD: Final = FormField("doc_id", localize("Package id at the national axis"))
 _link_form: Final = partial(
     AdminForm, section=SECTION, prefill=_prefill, is_relevant=lambda r: bool(list_links(r))
 )
@@ -216,35 +209,30 @@ FORMS: Final = (
         path="/admin/peer/add",
         command="peer add",
         section=SECTION,
-        description=BilingualText(
-            vi="Nhập thông tin do đơn vị vận hành Trục quốc gia (VDXP) cấp. Biểu mẫu này cũng dùng "
-            "để đổi địa chỉ hoặc khóa bí mật; lần nào cũng phải nhập khóa.",
-            en="Enter the details from the operator of the national axis (VDXP). This form also "
-            "changes the address or the secret, and always asks for the secret.",
+        description=localize(
+            "Enter the details from the operator of the national axis (VDXP). This form also "
+            "changes the address or the secret, and always asks for the secret."
         ),
         fields=(
             FormField("url", _URL_LABEL, max_length=500),
             FormField("vxp_system_id", _ID_LABEL),
-            FormField("secret", BilingualText(vi="Khóa bí mật", en="Secret"), FieldKind.SECRET),
+            FormField("secret", localize("Secret"), FieldKind.SECRET),
             FormField(
                 "ca",
-                BilingualText(vi="Chứng thư số của CA riêng", en="Certificate of a private CA"),
+                localize("Certificate of a private CA"),
                 FieldKind.FILE,
                 required=False,
-                help=BilingualText(
-                    vi="Chỉ cần khi chứng thư TLS của Trục quốc gia do CA riêng cấp.",
-                    en="It is needed only if a private CA has issued VDXP’s TLS certificate.",
+                help=localize(
+                    "It is needed only if a private CA has issued VDXP’s TLS certificate."
                 ),
                 extract=_extract_authorities,
             ),
             replace(
                 UNTIL_FIELD,
                 label=_UNSIGNED_LABEL,
-                help=BilingualText(
-                    vi="Trục quốc gia làm mất chữ ký XML, nên phần lớn gói tin cần quyền này. Để "
-                    "trống để giữ chính sách hiện tại.",
-                    en="VDXP destroys XML signatures, so most packages need this. Leave it empty "
-                    "to keep the current policy.",
+                help=localize(
+                    "VDXP destroys XML signatures, so most packages need this. Leave it empty to "
+                    "keep the current policy."
                 ),
             ),
             _LINK_FIELD,
@@ -256,19 +244,15 @@ FORMS: Final = (
     _link_form(
         path="/admin/peer/sync",
         command="peer sync",
-        title=BilingualText(vi="Đồng bộ danh mục cơ quan", en="Synchronise the offices"),
-        description=BilingualText(
-            vi="Trục tự đồng bộ hằng ngày. Các cơ quan đã chuyển về Trục này không bị thay đổi.",
-            en="This also happens daily. Offices that have moved to this axis are never changed.",
+        title=localize("Synchronise the offices"),
+        description=localize(
+            "This also happens daily. Offices that have moved to this axis are never changed."
         ),
         fields=(
             _LINK_FIELD,
             FormField(
                 "accept_short",
-                BilingualText(
-                    vi="Chấp nhận danh mục ngắn hơn nhiều so với lần trước",
-                    en="Accept a list that is much shorter than the last one",
-                ),
+                localize("Accept a list that is much shorter than the last one"),
                 FieldKind.CHECKBOX,
                 required=False,
             ),
@@ -278,18 +262,16 @@ FORMS: Final = (
     _link_form(
         path="/admin/peer/check",
         command="peer check",
-        title=BilingualText(vi="Kiểm tra Trục quốc gia", en="Check the national axis"),
-        description=BilingualText(
-            vi="Gửi các gói tin thử giữa các cơ quan của tỉnh để xác nhận Trục quốc gia hoạt động "
-            "như dự kiến. Nên chạy trên hệ thống thử nghiệm của Trục quốc gia trước.",
-            en="Test packages between your own offices show whether VDXP behaves as the link "
-            "assumes. Run this on its test system first.",
+        title=localize("Check the national axis"),
+        description=localize(
+            "Test packages between your own offices show whether VDXP behaves as the link assumes. "
+            "Run this on its test system first."
         ),
         fields=(
             _LINK_FIELD,
             build_office_field(
                 "codes",
-                BilingualText(vi="Tối đa ba cơ quan của tỉnh", en="Up to three local offices"),
+                localize("Up to three local offices"),
                 required=False,
                 is_list=True,
             ),
@@ -300,11 +282,8 @@ FORMS: Final = (
     _link_form(
         path="/admin/peer/retry",
         command="peer retry",
-        title=BilingualText(vi="Thử lại gói tin đang tạm giữ", en="Retry held packages"),
-        description=BilingualText(
-            vi="Để trống mã gói tin để thử lại tất cả.",
-            en="Leave the package id empty to retry all of them.",
-        ),
+        title=localize("Retry held packages"),
+        description=localize("Leave the package id empty to retry all of them."),
         fields=(_LINK_FIELD, replace(_PACKAGE_FIELD, required=False)),
         prepare=_prepare_retry,
         kinds=OPERATORS,
@@ -313,20 +292,16 @@ FORMS: Final = (
     _link_form(
         path="/admin/peer/refuse",
         command="peer refuse",
-        title=BilingualText(vi="Từ chối gói tin đang tạm giữ", en="Refuse a held package"),
-        description=BilingualText(
-            vi="Trục quốc gia ngừng chuyển gói tin này. Gói tin vẫn được lưu và có thể thử lại.",
-            en="The national axis stops offering the package. It is kept here for a later retry.",
+        title=localize("Refuse a held package"),
+        description=localize(
+            "The national axis stops offering the package. It is kept here for a later retry."
         ),
         fields=(
             _LINK_FIELD,
             _PACKAGE_FIELD,
             FormField(
                 "no_report",
-                BilingualText(
-                    vi="Không báo cho nơi gửi vì nơi nhận đã có văn bản",
-                    en="Do not tell the sender, because the recipient has the document",
-                ),
+                localize("Do not tell the sender, because the recipient has the document"),
                 FieldKind.CHECKBOX,
                 required=False,
             ),

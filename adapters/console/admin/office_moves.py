@@ -15,7 +15,7 @@ from adapters.console.admin.systems import OFFICES_FIELD
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.uploads import UploadedFile
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 from axis.services.peers.office_moves import OfficeMove, move_offices, preview_office_move
 
@@ -39,8 +39,8 @@ def _prepare(request: ConsoleRequest, given: forms.FormInput) -> forms.ActionPla
         selected = (*preview.plan.moved, *preview.plan.unchanged, *preview.plan.skipped)
         request.scope.require_offices(office.office_id for office in selected)
     table = forms.SummaryTable(
-        title=say("Mã cần đăng ký tại VDXP", "Codes to register at VDXP"),
-        columns=[say("Mã định danh", "Code"), say("Cơ quan", "Office")],
+        title=say("Codes to register at VDXP"),
+        columns=[say("Code"), say("Office")],
         rows=preview.registrations,
     )
 
@@ -48,10 +48,7 @@ def _prepare(request: ConsoleRequest, given: forms.FormInput) -> forms.ActionPla
         count = len(move_offices(engine, move, by=request.person.name, now=now)[0].moved)
         write_csv(text := StringIO(), [table.columns, *table.rows])
         return forms.ActionResult(
-            message=say(
-                f"Đã chuyển {count} cơ quan. Hãy gửi danh sách cho đơn vị vận hành VDXP.",
-                f"Offices moved: {count}. Send the list to VDXP’s operator.",
-            ),
+            message=say("Offices moved: {count}. Send the list to VDXP’s operator.", count=count),
             download=UploadedFile("vdxp.csv", f"{BYTE_ORDER_MARK}{text.getvalue()}".encode()),
             tables=[table],
         )
@@ -70,23 +67,22 @@ FORMS: Final = (
         path="/admin/peer/move",
         command="peer move",
         section=SECTION,
-        title=BilingualText(vi="Chuyển cơ quan giữa hai trục", en="Move offices between the axes"),
-        description=BilingualText(
-            vi="Nhập hệ thống sẽ phục vụ các cơ quan tại trục này, hoặc chọn chuyển về VDXP.",
-            en="Enter the system that will serve the offices here, or move them back to VDXP.",
+        title=localize("Move offices between the axes"),
+        description=localize(
+            "Enter the system that will serve the offices here, or move them back to VDXP."
         ),
         fields=(
-            forms.FormField("link", BilingualText(vi="Liên kết VXP", en="VXP link")),
+            forms.FormField("link", localize("VXP link")),
             replace(OFFICES_FIELD, required=False),
             build_office_field(
                 "communes",
-                BilingualText(vi="Tất cả các xã của tỉnh", en="All communes of the province"),
+                localize("All communes of the province"),
                 required=False,
             ),
             replace(SYSTEM_FIELD, required=False, suggest=_suggest_local_systems),
             forms.FormField(
                 "back",
-                BilingualText(vi="Chuyển về VDXP", en="Move back to VDXP"),
+                localize("Move back to VDXP"),
                 forms.FieldKind.CHECKBOX,
                 required=False,
             ),

@@ -18,7 +18,7 @@ from adapters.console.admin.forms import (
 from adapters.console.labels import get_label
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_short_datetime
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import VietnameseFirstText, localize
 from axis.delivery.transport.causes import QUARANTINED_CAUSE
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -29,9 +29,9 @@ from axis.services.attachments.inspection.quarantine import (
     unblock_file,
 )
 
-SECTION: Final = VietnameseFirstText(vi="Cách ly", en="Quarantine")
+SECTION: Final = VietnameseFirstText.from_text(localize("Quarantine"))
 BLOCKING_KINDS: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.REGISTRAR)
-_DIGEST_LABEL: Final = BilingualText(vi="Mã băm SHA-256", en="SHA-256 digest")
+_DIGEST_LABEL: Final = localize("SHA-256 digest")
 
 
 def _prepare_block(request: ConsoleRequest, given: FormInput) -> ActionPlan:
@@ -41,12 +41,12 @@ def _prepare_block(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     recipients = list_file_recipients(installation.engine, digest, now=request.now)
     request.log_list(recipient.package.id for recipient in recipients)
     table = SummaryTable(
-        title=say("Lượt chuyển phát có tệp này", "Deliveries that contain the file"),
+        title=say("Deliveries that contain the file"),
         columns=[
-            say("Văn bản", "Document"),
-            say("Nơi nhận", "Recipient"),
-            say("Trạng thái", "State"),
-            say("Đã tải về lúc", "Fetched at"),
+            say("Document"),
+            say("Recipient"),
+            say("State"),
+            say("Fetched at"),
         ],
         rows=[
             [
@@ -63,31 +63,22 @@ def _prepare_block(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         who, why, now = request.person.name, given.why, request.now
         engine, sealer = installation.engine, installation.sealer
         stopped = len(block_file(engine, sealer, digest, who=who, why=why, now=now))
-        message = say(
-            f"Đã chặn tệp. Số lượt chuyển phát bị cách ly: {stopped}.",
-            f"The file is blocked. Deliveries quarantined: {stopped}.",
-        )
+        message = say("The file is blocked. Deliveries quarantined: {stopped}.", stopped=stopped)
         return _build_result(request, " ".join([message, *warnings]))
 
     received = sum(recipient.is_received for recipient in recipients)
     peers = sorted({item.delivery.system_id or "" for item in recipients if item.is_at_peer})
     warnings = [
-        say(
-            f"Tệp đã sang trục liên kết {peer}. Hãy đề nghị đơn vị vận hành trục đó chặn tệp.",
-            f"The peer {peer} has this file. Ask its operator to block it there too.",
-        )
+        say("The peer {peer} has this file. Ask its operator to block it there too.", peer=peer)
         for peer in peers
     ]
-    summary = say(
-        "Các lượt chuyển phát đang chờ và sau này có tệp này sẽ bị cách ly.",
-        "Pending and future deliveries that contain this file will be quarantined.",
-    )
+    summary = say("Pending and future deliveries that contain this file will be quarantined.")
     return ActionPlan(
         apply=apply,
         summary=" ".join([summary, *warnings]),
         facts=[
             (say(_DIGEST_LABEL), digest.hex()),
-            (say("Số nơi đã nhận, cần được cảnh báo", "Already received; warn these"), received),
+            (say("Already received; warn these"), received),
         ],
         tables=[table],
     )
@@ -100,25 +91,22 @@ def _prepare_unblock(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         unblock_file(engine, digest)
-        return _build_result(request, say("Đã bỏ chặn tệp.", "The file is no longer blocked."))
+        return _build_result(request, say("The file is no longer blocked."))
 
-    summary = say(
-        "Gói tin mới có tệp này sẽ được chuyển phát bình thường.",
-        "New packages that contain this file will be delivered.",
-    )
+    summary = say("New packages that contain this file will be delivered.")
     return ActionPlan(apply=apply, summary=summary, facts=[(say(_DIGEST_LABEL), digest.hex())])
 
 
 def _parse_digest(request: ConsoleRequest, given: FormInput) -> bytes:
     found = re.fullmatch(r"(?:sha256:)?([0-9a-f]{64})", given["sha256"].lower())
     if found is None:
-        expected = request.say("64 chữ số thập lục phân", "64 hexadecimal digits")
+        expected = request.say("64 hexadecimal digits")
         raise AxisError("console.field-invalid", field=request.say(_DIGEST_LABEL), reason=expected)
     return bytes.fromhex(found[1])
 
 
 def _build_result(request: ConsoleRequest, message: str) -> ActionResult:
-    text = request.say("Lượt chuyển phát đang bị cách ly", "Deliveries in quarantine")
+    text = request.say("Deliveries in quarantine")
     url = request.link("/stuck", cause=QUARANTINED_CAUSE)
     return ActionResult(message=message, links=[(text, url)])
 
@@ -128,12 +116,11 @@ FORMS: Final = (
         path="/admin/file/block",
         command="attachment block",
         section=SECTION,
-        description=BilingualText(
-            vi="Chọn tệp hoặc nhập mã băm của tệp. Bản sao nằm trong tệp ZIP cũng được phát hiện.",
-            en="Choose the file or enter its digest. Copies inside ZIP archives are also detected.",
+        description=localize(
+            "Choose the file or enter its digest. Copies inside ZIP archives are also detected."
         ),
         fields=(
-            FormField("file", BilingualText(vi="Tệp", en="File"), FieldKind.FILE, required=False),
+            FormField("file", localize("File"), FieldKind.FILE, required=False),
             FormField("sha256", _DIGEST_LABEL, required=False, max_length=71),
         ),
         prepare=_prepare_block,
@@ -143,10 +130,8 @@ FORMS: Final = (
         path="/admin/file/unblock",
         command="attachment unblock",
         section=SECTION,
-        description=BilingualText(
-            vi="Lượt chuyển phát đã bị cách ly vẫn bị giữ cho đến khi được cho gửi tiếp.",
-            en="Deliveries that are already in quarantine stay there until an operator releases "
-            "them.",
+        description=localize(
+            "Deliveries that are already in quarantine stay there until an operator releases them."
         ),
         fields=(FormField("sha256", _DIGEST_LABEL, max_length=71),),
         prepare=_prepare_unblock,

@@ -17,25 +17,23 @@ from adapters.console.admin.system_fields import (
 from adapters.console.admin.systems import SECTION
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.errors import AxisError
 from axis.services.systems.policies import set_signature_policy
 from axis.trust.registry import SignaturePolicy
 
-_POLICY_LABEL: Final = BilingualText(vi="Gói tin được tiếp nhận", en="Accepted packages")
+_POLICY_LABEL: Final = localize("Accepted packages")
 _POLICIES: Final = {
-    "legacy-unsigned": BilingualText(vi="kể cả gói tin chưa ký số", en="also unsigned ones"),
-    "legacy-sha1": BilingualText(vi="kể cả gói tin ký bằng SHA-1", en="also those with SHA-1"),
-    "strict": BilingualText(
-        vi="chỉ gói tin có chữ ký số đạt chuẩn", en="only properly signed ones"
-    ),
+    "legacy-unsigned": localize("also unsigned ones"),
+    "legacy-sha1": localize("also those with SHA-1"),
+    "strict": localize("only properly signed ones"),
 }
 UNTIL_FIELD: Final = forms.FormField(
     "until",
-    BilingualText(vi="Đến hết ngày", en="Last day"),
+    localize("Last day"),
     forms.FieldKind.DATE,
     required=False,
-    help=BilingualText(vi="Bắt buộc khi cho phép ngoại lệ.", en="An exemption needs a last day."),
+    help=localize("An exemption needs a last day."),
 )
 
 
@@ -56,12 +54,12 @@ def _prepare(request: ConsoleRequest, given: forms.FormInput) -> forms.ActionPla
     def apply() -> forms.ActionResult:
         engine = request.installation.engine
         set_signature_policy(engine, key, policy, until=end, reason=given.why, now=now)
-        message = say("Đã đặt chính sách ký số.", "The signature policy was set.")
+        message = say("The signature policy was set.")
         return forms.ActionResult(message=message, links=[build_system_link(request, key)])
 
     return forms.ActionPlan(
         apply=apply,
-        summary=say("Chính sách ký số sẽ thay đổi.", "The signature policy will change."),
+        summary=say("The signature policy will change."),
         facts=[
             (say(SYSTEM_LABEL), format_system(system)),
             (say(_POLICY_LABEL), say(_POLICIES[policy])),
@@ -75,12 +73,10 @@ FORMS: Final = (
         path="/admin/system/policy",
         command="policy signing",
         section=SECTION,
-        title=BilingualText(vi="Đặt chính sách ký số", en="Set a signature policy"),
-        description=BilingualText(
-            vi="Cho phép có thời hạn một hệ thống gửi gói tin chưa ký số hoặc có chữ ký yếu. Nơi "
-            "nhận sẽ thấy cảnh báo trên các gói tin này.",
-            en="Let a system send unsigned or weakly signed packages for a time. Their recipients "
-            "see a warning.",
+        title=localize("Set a signature policy"),
+        description=localize(
+            "Let a system send unsigned or weakly signed packages for a time. Their recipients see "
+            "a warning."
         ),
         fields=(
             SYSTEM_FIELD,

@@ -11,7 +11,7 @@ from adapters.console.admin.system_access import list_managed_systems
 from adapters.console.naming import get_current_directory, make_system_name_lookup
 from adapters.console.request import ConsoleRequest
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import VietnameseFirstText
+from axis.bilingual import VietnameseFirstText, localize
 from axis.directory.values import Office, System
 
 _MAX_SUGGESTIONS: Final = 500
@@ -24,8 +24,8 @@ def suggest_systems(request: ConsoleRequest) -> list[tuple[str, str]]:
     return [] if len(managed) > _MAX_SUGGESTIONS else [(key, name(key)) for key in sorted(managed)]
 
 
-SYSTEM_LABEL: Final = VietnameseFirstText(vi="Mã hệ thống", en="System id")
-OFFICE_LABEL: Final = VietnameseFirstText(vi="Mã định danh của cơ quan", en="Office code")
+SYSTEM_LABEL: Final = VietnameseFirstText.from_text(localize("System id"))
+OFFICE_LABEL: Final = VietnameseFirstText.from_text(localize("Office code", context="form field"))
 SYSTEM_FIELD: Final = FormField("system_id", SYSTEM_LABEL, suggest=suggest_systems)
 OFFICE_FIELD: Final = build_office_field("office", OFFICE_LABEL)
 
@@ -53,5 +53,5 @@ def format_system(system: System) -> str:
 
 def build_system_link(request: ConsoleRequest, system_id: str) -> tuple[str, str]:
     """Return the link to a system's page."""
-    text = request.say(f"Xem hệ thống {system_id}", f"View the system {system_id}")
+    text = request.say("View the system {system_id}", system_id=system_id)
     return text, request.link(f"/systems/{system_id}")

@@ -31,7 +31,7 @@ from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import BilingualText, VietnameseFirstText, localize
 from axis.directory.systems import (
     NewSystem,
     SystemChangePlan,
@@ -44,29 +44,25 @@ from axis.services.peers.links import list_vxp_links
 from axis.services.systems.dossier_grants import list_dossier_grants, set_dossier_grants
 from axis.services.systems.registry import add_system_with_offices, assign_offices, update_system
 
-SECTION: Final = VietnameseFirstText(vi="Hệ thống", en="Systems")
-_NAME_LABEL: Final = BilingualText(vi="Tên hệ thống", en="System name")
-_METHOD_LABEL: Final = BilingualText(vi="Phương thức nhận", en="Delivery method")
-_STATE_LABEL: Final = BilingualText(vi="Trạng thái đăng ký", en="Registration state")
-_READY_LABEL: Final = BilingualText(vi="Sẵn sàng nhận văn bản", en="Ready to receive documents")
-_YES_NO: Final = {"yes": BilingualText(vi="có", en="yes"), "no": BilingualText(vi="chưa", en="no")}
+SECTION: Final = VietnameseFirstText.from_text(localize("Systems"))
+_NAME_LABEL: Final = localize("System name")
+_METHOD_LABEL: Final = localize("Delivery method")
+_STATE_LABEL: Final = localize("Registration state")
+_READY_LABEL: Final = localize("Ready to receive documents")
+_YES_NO: Final = {"yes": localize("yes"), "no": localize("no", context="not yet")}
 
-_REGISTRATION_NOTICE: Final = BilingualText(
-    vi="Hãy đề nghị Trục quốc gia thay đổi đăng ký của các cơ quan {}. Biểu mẫu “Chuyển cơ quan "
-    "giữa hai trục” xuất danh sách này ra tệp.",
-    en="Ask the national axis to change the registration of {}. The form “Move offices between the "
-    "axes” gives you that list as a file.",
+_REGISTRATION_NOTICE: Final = localize(
+    "Ask the national axis to change the registration of {}. The form “Move offices between the "
+    "axes” gives you that list as a file."
 )
 
 #: The work on the server without which a delivery method does not function.
 SERVER_STEPS: Final[dict[ReceiveMethod, BilingualText]] = {
-    ReceiveMethod.AMQP: VietnameseFirstText(
-        vi="Tài khoản AMQP của hệ thống do đơn vị vận hành Trục cấp trên máy chủ.",
-        en="The axis operator must create the system’s AMQP account on the server.",
+    ReceiveMethod.AMQP: VietnameseFirstText.from_text(
+        localize("The axis operator must create the system’s AMQP account on the server.")
     ),
-    ReceiveMethod.WEBHOOK: VietnameseFirstText(
-        vi="Địa chỉ webhook của hệ thống do đơn vị vận hành Trục thiết lập trên máy chủ.",
-        en="The axis operator must set the system’s webhook address on the server.",
+    ReceiveMethod.WEBHOOK: VietnameseFirstText.from_text(
+        localize("The axis operator must set the system’s webhook address on the server.")
     ),
 }
 
@@ -89,13 +85,13 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         engine = request.installation.engine
         add_system_with_offices(engine, new, by=request.person.name, now=request.now)
         if new.codes:
-            text = say("Bước tiếp theo: cấp mã truy cập", "Next step: issue an access token")
+            text = say("Next step: issue an access token")
             path = "/admin/token/new"
         else:
-            text = say("Bước tiếp theo: gán cơ quan", "Next step: assign offices")
+            text = say("Next step: assign offices")
             path = "/admin/system/assign"
         return ActionResult(
-            message=say(f"Đã thêm hệ thống {system_id}.", f"The system {system_id} was added."),
+            message=say("The system {system_id} was added.", system_id=system_id),
             links=[
                 (text, request.link(path, system_id=system_id)),
                 build_system_link(request, system_id),
@@ -104,9 +100,7 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     return ActionPlan(
         apply=apply,
-        summary=say(
-            f"Hệ thống {system_id} sẽ được thêm.", f"The system {system_id} will be added."
-        ),
+        summary=say("The system {system_id} will be added.", system_id=system_id),
         facts=[
             (say(_NAME_LABEL), new.name or "–"),
             (say(_METHOD_LABEL), get_label(new.receives_by, request.lang)),
@@ -136,13 +130,10 @@ def _prepare_assign(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     def apply() -> ActionResult:
         engine, by = request.installation.engine, request.person.name
         assign_offices(engine, system_id, codes, start=start, below=below, by=by, now=now)
-        register = say(
-            "Bước tiếp theo: đăng ký chứng thư số", "Next step: register a signing certificate"
-        )
+        register = say("Next step: register a signing certificate")
         return ActionResult(
             message=say(
-                f"Đã gán cơ quan cho hệ thống {system_id}.",
-                f"The offices were assigned to the system {system_id}.",
+                "The offices were assigned to the system {system_id}.", system_id=system_id
             ),
             links=[
                 (register, request.link("/admin/certificate/register", office=codes[0])),
@@ -153,8 +144,8 @@ def _prepare_assign(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Hệ thống {format_system(system)} sẽ gửi và nhận văn bản cho các cơ quan dưới đây.",
-            f"The system {format_system(system)} will send and receive for the offices below.",
+            "The system {system} will send and receive for the offices below.",
+            system=format_system(system),
         ),
         facts=[(say(_FROM_FIELD.label), format_date(start or now))],
         tables=[table],
@@ -182,27 +173,21 @@ def _preview_assignment(
     office_of = make_office_lookup_by_id(directory, max(start, request.now))
     former = {key: directory.get_office_system(key, start) for key in planned.office_ids}
     table = SummaryTable(
-        title=say("Cơ quan được gán", "Assigned offices"),
+        title=say("Assigned offices"),
         columns=[
-            say("Mã định danh", "Code"),
-            say("Cơ quan", "Office"),
-            say("Hệ thống hiện tại", "Current system"),
+            say("Code"),
+            say("Office"),
+            say("Current system"),
         ],
         rows=sorted(
             (*office_of(key), format_system(system) if system else "–")
             for key, system in former.items()
         ),
     )
-    warnings = [
-        say(f"{code} không có cơ quan cấp dưới.", f"{code} has no subordinate offices.")
-        for code in planned.childless
-    ]
+    warnings = [say("{code} has no subordinate offices.", code=code) for code in planned.childless]
     if moved := sum(1 for system in former.values() if system and system.system_id != system_id):
         warnings.append(
-            say(
-                f"Có {moved} cơ quan sẽ thôi gửi, nhận văn bản qua hệ thống hiện tại.",
-                f"Offices that will stop using their current system: {moved}.",
-            )
+            say("Offices that will stop using their current system: {moved}.", moved=moved)
         )
     links = {p.system_id for p in list_vxp_links(request.installation.engine)}
     is_outside = {key: bool(s and s.system_id in links) for key, s in former.items()}
@@ -235,10 +220,7 @@ def _prepare_change(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     warnings = _list_server_steps(request, method) if method != system.receives_by else []
     if state not in (None, system.state, SystemState.ACTIVE):
         warnings.append(
-            say(
-                "Hệ thống sẽ không gửi, nhận được văn bản. Văn bản đang chờ vẫn được giữ lại.",
-                "The system will be unable to send or receive. Its pending deliveries are kept.",
-            )
+            say("The system will be unable to send or receive. Its pending deliveries are kept.")
         )
 
     def apply() -> ActionResult:
@@ -252,13 +234,10 @@ def _prepare_change(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             by=request.person.name,
             now=request.now,
         )
-        message = say(f"Đã cập nhật hệ thống {system_id}.", f"The system {system_id} was changed.")
+        message = say("The system {system_id} was changed.", system_id=system_id)
         return ActionResult(message=message, links=[build_system_link(request, system_id)])
 
-    summary = say(
-        f"Hệ thống {format_system(system)} sẽ được cập nhật.",
-        f"The system {format_system(system)} will be changed.",
-    )
+    summary = say("The system {system} will be changed.", system=format_system(system))
     return ActionPlan(apply=apply, summary=summary, facts=changes, warnings=warnings)
 
 
@@ -277,22 +256,24 @@ def _prepare_dossier_grant(
 
     def apply() -> ActionResult:
         set_dossier_grants(engine, system_id, codes, is_granted=is_granted, now=now)
-        return ActionResult(
-            message=say("Đã cập nhật quyền đồng bộ hồ sơ.", "The grant was changed.")
-        )
+        return ActionResult(message=say("The grant was changed."))
 
-    columns = [say(SYSTEM_LABEL), say("Mã định danh", "Code"), say("Cơ quan", "Office")]
+    columns = [say(SYSTEM_LABEL), say("Code"), say("Office")]
+    verb = (
+        say("be", context="grant of dossiers")
+        if is_granted
+        else say("no longer be", context="grant of dossiers")
+    )
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Hệ thống {system_id} sẽ {'được' if is_granted else 'không còn được'} đồng bộ hồ sơ "
-            f"của {', '.join(codes)}. Việc nhận văn bản giữ nguyên.",
-            f"The system {system_id} will {'be' if is_granted else 'no longer be'} allowed to "
-            f"synchronize the dossiers of {', '.join(codes)}. Documents are not affected.",
+            "The system {system_id} will {verb} allowed to synchronize the dossiers of {codes}. "
+            "Documents are not affected.",
+            system_id=system_id,
+            verb=verb,
+            codes=", ".join(codes),
         ),
-        tables=[
-            SummaryTable(title=say("Quyền hiện có", "Current grants"), columns=columns, rows=grants)
-        ],
+        tables=[SummaryTable(title=say("Current grants"), columns=columns, rows=grants)],
     )
 
 
@@ -317,22 +298,20 @@ OFFICES_FIELD: Final = build_office_field(
     "office",
     OFFICE_LABEL,
     is_list=True,
-    note=BilingualText(
-        vi="Các mã cách nhau bằng dấu phẩy.", en="Separate several codes with commas."
-    ),
+    note=localize("Separate several codes with commas."),
 )
 _BELOW_FIELD: Final = FormField(
     "below",
-    BilingualText(vi="Gán cả các cơ quan cấp dưới", en="Also assign all subordinate offices"),
+    localize("Also assign all subordinate offices"),
     FieldKind.CHECKBOX,
     required=False,
 )
 _FROM_FIELD: Final = FormField(
     "from",
-    BilingualText(vi="Áp dụng từ ngày", en="Start date"),
+    localize("Start date"),
     FieldKind.DATE,
     required=False,
-    help=BilingualText(vi="Để trống nếu áp dụng ngay.", en="Leave this empty to start now."),
+    help=localize("Leave this empty to start now.", context="assignment"),
 )
 
 FORMS: Final = (
@@ -340,19 +319,16 @@ FORMS: Final = (
         path="/admin/system/add",
         command="system add",
         section=SECTION,
-        description=BilingualText(
-            vi="Đăng ký hệ thống quản lý văn bản (eOffice) và gán các cơ quan sử dụng hệ thống "
-            "đó. Tài khoản cấp tỉnh phải gán ít nhất một cơ quan của tỉnh.",
-            en="Register an eOffice system and assign the offices that use it. A province’s "
-            "account must assign at least one of its offices.",
+        description=localize(
+            "Register an eOffice system and assign the offices that use it. A province’s account "
+            "must assign at least one of its offices."
         ),
         fields=(
             FormField(
                 "system_id",
                 SYSTEM_LABEL,
-                help=BilingualText(
-                    vi="Gồm chữ cái không dấu, chữ số, dấu chấm và dấu gạch, ví dụ vpubnd-h49.",
-                    en="Use unaccented letters, digits, dots and hyphens, for example vpubnd-h49.",
+                help=localize(
+                    "Use unaccented letters, digits, dots and hyphens, for example vpubnd-h49."
                 ),
             ),
             _NAME_FIELD,
@@ -361,10 +337,7 @@ FORMS: Final = (
             _METHOD_FIELD,
             FormField(
                 "not_connected",
-                BilingualText(
-                    vi="Hệ thống chưa sẵn sàng: tạm giữ văn bản đến",
-                    en="The system is not ready yet: hold its deliveries",
-                ),
+                localize("The system is not ready yet: hold its deliveries"),
                 FieldKind.CHECKBOX,
                 required=False,
             ),
@@ -376,9 +349,8 @@ FORMS: Final = (
         path="/admin/system/assign",
         command="system assign",
         section=SECTION,
-        description=BilingualText(
-            vi="Mỗi cơ quan chỉ dùng một hệ thống. Hệ thống mới thay thế hệ thống hiện tại.",
-            en="An office uses one system at a time, so this system replaces its current one.",
+        description=localize(
+            "An office uses one system at a time, so this system replaces its current one."
         ),
         fields=(SYSTEM_FIELD, OFFICES_FIELD, _BELOW_FIELD, _FROM_FIELD),
         prepare=_prepare_assign,
@@ -388,9 +360,7 @@ FORMS: Final = (
         path="/admin/system/set",
         command="system set",
         section=SECTION,
-        description=BilingualText(
-            vi="Mục để trống được giữ nguyên.", en="An empty field keeps its current value."
-        ),
+        description=localize("An empty field keeps its current value."),
         fields=(
             SYSTEM_FIELD,
             _NAME_FIELD,
@@ -407,10 +377,7 @@ FORMS: Final = (
                 _READY_LABEL,
                 FieldKind.CHOICE,
                 required=False,
-                help=BilingualText(
-                    vi="Văn bản đến được tạm giữ cho tới khi hệ thống sẵn sàng.",
-                    en="Deliveries are held until the system is ready.",
-                ),
+                help=localize("Deliveries are held until the system is ready."),
                 choices=list(_YES_NO.items()),
             ),
         ),
@@ -421,10 +388,8 @@ FORMS: Final = (
         path="/admin/system/dossiers/grant",
         command="system dossiers grant",
         section=SECTION,
-        description=BilingualText(
-            vi="Hệ thống một cửa được đồng bộ hồ sơ của các cơ quan này và mọi cơ quan cấp dưới.",
-            en="A one-stop system may synchronize the dossiers of these offices and all below "
-            "them.",
+        description=localize(
+            "A one-stop system may synchronize the dossiers of these offices and all below them."
         ),
         fields=(SYSTEM_FIELD, OFFICES_FIELD),
         prepare=partial(_prepare_dossier_grant, is_granted=True),
@@ -434,9 +399,8 @@ FORMS: Final = (
         path="/admin/system/dossiers/revoke",
         command="system dossiers revoke",
         section=SECTION,
-        description=BilingualText(
-            vi="Hệ thống vẫn đồng bộ được hồ sơ của các cơ quan được gán cho hệ thống đó.",
-            en="The system can still synchronize the dossiers of the offices assigned to it.",
+        description=localize(
+            "The system can still synchronize the dossiers of the offices assigned to it."
         ),
         fields=(SYSTEM_FIELD, OFFICES_FIELD),
         prepare=partial(_prepare_dossier_grant, is_granted=False),

@@ -37,7 +37,7 @@ from adapters.web.uploads import (
     encode_carried_file,
 )
 from axis.addresses import redact_values
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.formats.problems import TableRefusedError
 from axis.services.accounts.admin_actions import (
@@ -47,11 +47,8 @@ from axis.services.accounts.admin_actions import (
 
 REASON_FIELD: Final = FormField(
     "why",
-    BilingualText(vi="Lý do", en="Reason"),
-    help=BilingualText(
-        vi="Lý do được ghi vào sổ cái cùng với tên của bạn.",
-        en="The reason is recorded in the ledger with your name.",
-    ),
+    localize("Reason"),
+    help=localize("The reason is recorded in the ledger with your name."),
     max_length=500,
 )
 
@@ -69,8 +66,8 @@ def handle_admin_form(form: AdminForm, request: ConsoleRequest) -> ConsoleRespon
         given = _read_input(request, form)
         if step == "confirm" and (approver := collect_carried_out(request, form, given)):
             message = request.say(
-                f"{approver} đã phê duyệt và thao tác đã được thực hiện.",
-                f"{approver} has approved the request, and it has been carried out.",
+                "{approver} has approved the request, and it has been carried out.",
+                approver=approver,
             )
             return _render_result(request, form, ActionResult(message=message))
         action = plan_action(request, form, given)

@@ -69,9 +69,7 @@ class PreviewedChange(Generic[P]):
             _, version = _call_service(request, self.service, guard, dry_run=False)
             if not self.plan.change:
                 return ActionResult(message=message, links=links)
-            text = request.say(
-                f"Hủy thay đổi này (số {version})", f"Revoke this change ({version})"
-            )
+            text = request.say("Revoke this change ({version})", version=version)
             revoke = text, request.link("/admin/office/revoke", version=version)
             return ActionResult(message=message, links=[*links, revoke])
 

@@ -22,7 +22,7 @@ from adapters.console.labels import get_label
 from adapters.console.naming import make_system_name_lookup, make_visible_office_lookup
 from adapters.console.office_facts import describe_contact, describe_rule
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.directory.change import DirectoryChange
 from axis.directory.dry_run import DeliveryOutlook
 from axis.directory.records import OfficeRecord, find_valid_fact, get_office_at
@@ -30,20 +30,16 @@ from axis.directory.values import OfficeState, to_micros
 from axis.errors import AxisError, Refusal
 from axis.services.offices.effects import predict_change_effects
 
-_STATE_LABEL: Final = BilingualText(vi="Trạng thái", en="State")
-_SYSTEM_LABEL: Final = BilingualText(vi="Hệ thống", en="System")
-_SUCCESSORS_LABEL: Final = BilingualText(vi="Cơ quan kế thừa", en="Successors")
-_RULES_LABEL: Final = BilingualText(vi="Quy tắc chuyển văn bản", en="Routing rules")
+_STATE_LABEL: Final = localize("State")
+_SYSTEM_LABEL: Final = localize("System")
+_SUCCESSORS_LABEL: Final = localize("Successors")
+_RULES_LABEL: Final = localize("Routing rules")
 _NEW_OFFICE_COLUMNS: Final = (NAME_LABEL, CODE_LABEL, LEVEL_LABEL, PARENT_LABEL, _SYSTEM_LABEL)
 _OUTLOOK_LABELS: Final = {
-    DeliveryOutlook.ROUTED: BilingualText(vi="được chuyển phát", en="delivered"),
-    DeliveryOutlook.BY_RULE: BilingualText(
-        vi="theo quy tắc chuyển văn bản", en="routed by the rules"
-    ),
-    DeliveryOutlook.HELD: BilingualText(vi="tạm giữ", en="held"),
-    DeliveryOutlook.NO_SYSTEM: BilingualText(
-        vi="tạm giữ đến khi có hệ thống", en="held until a system is connected"
-    ),
+    DeliveryOutlook.ROUTED: localize("delivered", context="administration"),
+    DeliveryOutlook.BY_RULE: localize("routed by the rules"),
+    DeliveryOutlook.HELD: localize("held"),
+    DeliveryOutlook.NO_SYSTEM: localize("held until a system is connected"),
 }
 #: The result page links to the changed offices if there are no more than this.
 _MAX_OFFICE_LINKS: Final = 5
@@ -68,10 +64,10 @@ def build_effects_plan(
     if not previewed.plan.change:
         raise AxisError("console.no-change")
     comparison = DirectoryComparison(previewed, start)
-    day = say("ngay khi xác nhận", "immediately") if start == request.now else format_date(start)
+    day = say("immediately") if start == request.now else format_date(start)
     return previewed.build_plan(
         summary=summary,
-        message=say("Đã ghi nhận thay đổi vào danh mục.", "The change was recorded."),
+        message=say("The change was recorded."),
         facts=[*facts, (say(DATE_LABEL), day), *([(say(BASIS_LABEL), basis)] if basis else [])],
         tables=[*comparison.list_office_tables(), *comparison.list_effect_tables(), *tables],
         warnings=warnings,
@@ -110,22 +106,22 @@ class DirectoryComparison:
                 changed += [(name, say(k), old[k], new[k]) for k in new if old[k] != new[k]]
         return [
             self._build_table(
-                BilingualText(vi="Cơ quan chấm dứt hoạt động", en="Offices that close"),
+                localize("Offices that close"),
                 (OFFICE_LABEL, _SUCCESSORS_LABEL, _RULES_LABEL),
                 closed,
             ),
             self._build_table(
-                BilingualText(vi="Cơ quan thành lập mới", en="New offices"),
+                localize("New offices"),
                 _NEW_OFFICE_COLUMNS,
                 added,
             ),
             self._build_table(
-                BilingualText(vi="Thông tin thay đổi", en="Changed details"),
+                localize("Changed details"),
                 (
                     OFFICE_LABEL,
-                    BilingualText(vi="Nội dung", en="Detail"),
-                    BilingualText(vi="Trước", en="Before"),
-                    BilingualText(vi="Sau", en="After"),
+                    localize("Detail"),
+                    localize("Before", context="administration"),
+                    localize("After", context="administration"),
                 ),
                 changed,
             ),
@@ -157,31 +153,26 @@ class DirectoryComparison:
         ]
         return [
             self._build_table(
-                BilingualText(vi="Văn bản đang chờ bị ảnh hưởng", en="Affected pending deliveries"),
+                localize("Affected pending deliveries"),
                 (
                     OFFICE_LABEL,
-                    BilingualText(vi="Số lượt chuyển phát", en="Deliveries"),
-                    BilingualText(vi="Sau thay đổi", en="After the change"),
-                    BilingualText(vi="Nơi nhận", en="Recipient"),
+                    localize("Deliveries", context="count"),
+                    localize("After the change"),
+                    localize("Recipient"),
                 ),
                 deliveries,
             ),
             self._build_table(
-                BilingualText(
-                    vi="Hệ thống không còn phục vụ cơ quan nào", en="Systems left without an office"
-                ),
+                localize("Systems left without an office"),
                 (_SYSTEM_LABEL,),
                 [(self._system_name(system_id),) for system_id in effects.idle_systems],
             ),
             self._build_table(
-                BilingualText(
-                    vi="Chứng thư số của cơ quan chấm dứt hoạt động",
-                    en="Certificates of closing offices",
-                ),
+                localize("Certificates of closing offices"),
                 (
                     OFFICE_LABEL,
-                    BilingualText(vi="Mã vân tay", en="Fingerprint"),
-                    BilingualText(vi="Được ký đến ngày", en="Usable until"),
+                    localize("Fingerprint"),
+                    localize("Usable until"),
                 ),
                 certificates,
             ),
@@ -191,7 +182,7 @@ class DirectoryComparison:
         """Return links to the changed offices, or to the directory if there are many."""
         request, records = self._request, list(self._iter_changed_records())
         if not 0 < len(records) <= _MAX_OFFICE_LINKS:
-            return [(request.say("Danh mục cơ quan", "Office directory"), request.link("/offices"))]
+            return [(request.say("Office directory"), request.link("/offices"))]
         return [link_office(request, get_office_at(r, to_micros(self._at))) for r in records]
 
     def _iter_changed_records(self) -> Iterator[OfficeRecord]:
@@ -210,9 +201,7 @@ class DirectoryComparison:
             _STATE_LABEL: get_label(office.state, lang),
             PARENT_LABEL: str(name(office.parent_id)) if office.parent_id else "",
             _SYSTEM_LABEL: self._system_name(acting.system_id) if acting else "",
-            BilingualText(vi="Thông tin liên hệ", en="Contact details"): describe_contact(contact)
-            if contact
-            else "",
+            localize("Contact details"): describe_contact(contact) if contact else "",
             _SUCCESSORS_LABEL: "; ".join(
                 str(name(key)) for key in successors if key and key != record.office_id
             ),

@@ -8,19 +8,19 @@ from typing import Final
 from adapters.console.admin.forms import FieldKind, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.request import ConsoleRequest
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import BilingualText, VietnameseFirstText, localize
 from axis.directory.codes import normalize_new_code, normalize_new_name
 from axis.directory.values import Office, parse_timestamp
 
-SECTION: Final = VietnameseFirstText(vi="Cơ quan", en="Offices")
-REORGANISATION_SECTION: Final = VietnameseFirstText(vi="Sắp xếp tổ chức", en="Reorganisations")
-OFFICE_LABEL: Final = VietnameseFirstText(vi="Cơ quan", en="Office")
-PARENT_LABEL: Final = VietnameseFirstText(vi="Cơ quan cấp trên", en="Parent office")
-LEVEL_LABEL: Final = VietnameseFirstText(vi="Cấp", en="Level")
-CODE_LABEL: Final = VietnameseFirstText(vi="Mã định danh", en="Office code")
-NAME_LABEL: Final = VietnameseFirstText(vi="Tên cơ quan", en="Name")
-DATE_LABEL: Final = VietnameseFirstText(vi="Ngày có hiệu lực", en="Effective date")
-BASIS_LABEL: Final = VietnameseFirstText(vi="Căn cứ pháp lý", en="Legal basis")
+SECTION: Final = VietnameseFirstText.from_text(localize("Offices"))
+REORGANISATION_SECTION: Final = VietnameseFirstText.from_text(localize("Reorganisations"))
+OFFICE_LABEL: Final = VietnameseFirstText.from_text(localize("Office"))
+PARENT_LABEL: Final = VietnameseFirstText.from_text(localize("Parent office"))
+LEVEL_LABEL: Final = VietnameseFirstText.from_text(localize("Level"))
+CODE_LABEL: Final = VietnameseFirstText.from_text(localize("Office code"))
+NAME_LABEL: Final = VietnameseFirstText.from_text(localize("Name"))
+DATE_LABEL: Final = VietnameseFirstText.from_text(localize("Effective date"))
+BASIS_LABEL: Final = VietnameseFirstText.from_text(localize("Legal basis"))
 
 OFFICE_FIELD: Final = build_office_field("code", OFFICE_LABEL)
 START_FIELD: Final = FormField(
@@ -28,10 +28,7 @@ START_FIELD: Final = FormField(
     DATE_LABEL,
     FieldKind.DATE,
     required=False,
-    help=BilingualText(
-        vi="Nếu để trống, thay đổi có hiệu lực ngay.",
-        en="If you leave this empty, the change takes effect immediately.",
-    ),
+    help=localize("If you leave this empty, the change takes effect immediately."),
 )
 OPTIONAL_BASIS_FIELD: Final = FormField("basis", BASIS_LABEL, required=False)
 
@@ -58,5 +55,5 @@ def format_office(office: Office) -> str:
 
 def link_office(request: ConsoleRequest, office: Office) -> tuple[str, str]:
     """Return the text and URL of a link to an office's page."""
-    text = request.say(f"Xem trang của {office.name}", f"View {office.name}")
+    text = request.say("View {name}", name=office.name)
     return text, request.link(f"/offices/{office.office_id}")

@@ -27,7 +27,7 @@ from adapters.console.admin.office_fields import build_office_field
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText, VietnameseFirstText
+from axis.bilingual import VietnameseFirstText, localize
 from axis.directory.change_scope import is_group_in_scope
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
 from axis.directory.groups import OfficeGroups, expand_group
@@ -40,20 +40,17 @@ from axis.services.offices.groups import (
     save_office_group,
 )
 
-SECTION: Final = VietnameseFirstText(vi="Nhóm nơi nhận", en="Recipient groups")
+SECTION: Final = VietnameseFirstText.from_text(localize("Recipient groups"))
 LIST_PATH: Final = "/admin/groups"
 _ID_FIELD: Final = FormField(
     "group_id",
-    BilingualText(vi="Mã nhóm", en="Group ID"),
-    help=BilingualText(
-        vi="Nơi gửi dùng mã này thay cho mã của cơ quan nhận. Ví dụ: xa-nghe-an",
-        en="Senders use this ID in place of a recipient's code. For example, xa-nghe-an",
-    ),
+    localize("Group ID"),
+    help=localize("Senders use this ID in place of a recipient's code. For example, xa-nghe-an"),
 )
-_NAME_FIELD: Final = FormField("name", BilingualText(vi="Tên nhóm", en="Group name"))
+_NAME_FIELD: Final = FormField("name", localize("Group name"))
 _MEMBERS_FIELD: Final = build_office_field(
     "member",
-    BilingualText(vi="Cơ quan thành viên", en="Member offices"),
+    localize("Member offices"),
     required=False,
     is_list=True,
 )
@@ -120,21 +117,21 @@ def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         members=[fact for fact in added if isinstance(fact, MemberFact)],
     )
     old, new = (_expand(previewed.before, each, group_id, at) for each in (groups, planned))
-    verb = say("thay thế", "replaced") if groups.has_group(group_id) else say("tạo", "created")
+    verb = say("replaced") if groups.has_group(group_id) else say("created")
     return previewed.build_plan(
-        summary=say(f"Nhóm {name} sẽ được {verb}.", f"The group {name} will be {verb}."),
-        message=say(f"Đã lưu nhóm {name}.", f"The group {name} was saved."),
+        summary=say("The group {name} will be {verb}.", name=name, verb=verb),
+        message=say("The group {name} was saved.", name=name),
         facts=[
             (say(_ID_FIELD.label), group_id),
-            (say("Số cơ quan thành viên", "Number of members"), len(new)),
+            (say("Number of members"), len(new)),
             (say(DATE_LABEL), format_date(start)),
         ],
         tables=[
-            _list_offices(request, say("Cơ quan vào nhóm", "Offices that join"), new, old),
-            _list_offices(request, say("Cơ quan rời nhóm", "Offices that leave"), old, new),
+            _list_offices(request, say("Offices that join"), new, old),
+            _list_offices(request, say("Offices that leave"), old, new),
         ],
         warnings=table.remarks if table else (),
-        links=[(say("Danh sách nhóm", "List of groups"), request.link(LIST_PATH))],
+        links=[(say("List of groups"), request.link(LIST_PATH))],
     )
 
 
@@ -167,41 +164,34 @@ FORMS: Final = (
         path="/admin/group/set",
         command="group set",
         section=SECTION,
-        description=BilingualText(
-            vi="Nhóm giúp gửi một văn bản tới nhiều cơ quan. Hãy nhập điều kiện, danh sách thành "
-            "viên hoặc cả hai. Nội dung nhập ở đây thay thế toàn bộ nhóm có cùng mã.",
-            en="A group lets a sender address many offices at once. Enter a rule, members, or "
-            "both. This form replaces the whole group with the same ID.",
+        description=localize(
+            "A group lets a sender address many offices at once. Enter a rule, members, or both. "
+            "This form replaces the whole group with the same ID."
         ),
         fields=(
             _ID_FIELD,
             _NAME_FIELD,
             FormField(
                 "rule",
-                BilingualText(vi="Điều kiện chọn thành viên", en="Membership rule"),
+                localize("Membership rule"),
                 required=False,
-                help=BilingualText(
-                    vi="Ví dụ, “level=commune below=H41” chọn mọi cơ quan cấp xã thuộc H41. Với "
-                    "tài khoản cấp tỉnh, điều kiện phải có below.",
-                    en="For example, “level=commune below=H41” selects every commune under H41. "
-                    "A province's rule must contain below.",
+                help=localize(
+                    "For example, “level=commune below=H41” selects every commune under H41. A "
+                    "province's rule must contain below."
                 ),
             ),
             _MEMBERS_FIELD,
             FormField(
                 "members",
-                BilingualText(vi="Tệp danh sách thành viên", en="File of further members"),
+                localize("File of further members"),
                 FieldKind.FILE,
                 required=False,
-                help=BilingualText(
-                    vi="Tệp Excel hoặc CSV có cột “Mã”.",
-                    en="An Excel or CSV file with a “code” column.",
-                ),
+                help=localize("An Excel or CSV file with a “code” column."),
                 accept=".xlsx,.xls,.ods,.csv,.txt",
             ),
             build_office_field(
                 "left_out",
-                BilingualText(vi="Cơ quan loại trừ", en="Excluded offices"),
+                localize("Excluded offices"),
                 required=False,
                 is_list=True,
             ),

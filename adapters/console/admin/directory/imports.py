@@ -29,7 +29,7 @@ from adapters.console.naming import make_visible_office_lookup
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
 from adapters.web.response import ConsoleResponse, build_attachment_header
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.directory.change import DirectoryChange, collect_change_times
 from axis.directory.list_templates import LIST_TEMPLATES, build_list_template
 from axis.directory.records import get_office_at
@@ -79,14 +79,12 @@ def _prepare_import(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     if not plan.table.lines:
         raise AxisError("table.no-lines")
     tables = _list_added_offices(request, previewed.before, plan.change)
-    message = say(
-        f"Đã thêm {plan.added} cơ quan vào danh mục.",
-        f"Offices added to the directory: {plan.added}.",
-    )
+    message = say("Offices added to the directory: {added}.", added=plan.added)
     return previewed.build_plan(
         summary=say(
-            f"Sẽ thêm {plan.added} cơ quan. {plan.unchanged} cơ quan đã có và không thay đổi.",
-            f"Offices to add: {plan.added}. Already present and unchanged: {plan.unchanged}.",
+            "Offices to add: {added}. Already present and unchanged: {unchanged}.",
+            added=plan.added,
+            unchanged=plan.unchanged,
         ),
         message=message,
         facts=_describe_file(request, file.name, plan.table),
@@ -94,10 +92,10 @@ def _prepare_import(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         warnings=plan.warnings,
         links=[
             (
-                say("Gán hệ thống cho các cơ quan mới", "Assign a system to the new offices"),
+                say("Assign a system to the new offices"),
                 request.link("/admin/system/assign"),
             ),
-            (say("Danh mục cơ quan", "Office directory"), request.link("/offices")),
+            (say("Office directory"), request.link("/offices")),
         ],
     )
 
@@ -121,10 +119,12 @@ def _list_added_offices(
             added.append(row)
     columns = [say(label) for label in (CODE_LABEL, NAME_LABEL, LEVEL_LABEL, PARENT_LABEL)]
     return [
-        SummaryTable(title=say("Cơ quan được thêm", "New offices"), columns=columns, rows=added),
         SummaryTable(
-            title=say("Cơ quan được thêm kèm ngày chấm dứt", "New offices with a closing date"),
-            columns=[*columns, say("Ngày chấm dứt", "Closing date")],
+            title=say("New offices", context="administration"), columns=columns, rows=added
+        ),
+        SummaryTable(
+            title=say("New offices with a closing date"),
+            columns=[*columns, say("Closing date")],
             rows=closed,
         ),
     ]
@@ -146,8 +146,8 @@ def _prepare_plan(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         raise AxisError("table.no-lines")
     times = collect_change_times(f for f in plan.change.added if isinstance(f, SuccessionFact))
     summary = request.say(
-        f"Sẽ ghi nhận {plan.acts} nội dung sắp xếp. Các bảng cho biết kết quả sau nội dung cuối.",
-        f"Reorganisations to record: {plan.acts}. The tables show the state after the last one.",
+        "Reorganisations to record: {acts}. The tables show the state after the last one.",
+        acts=plan.acts,
     )
     return build_effects_plan(
         previewed,
@@ -164,9 +164,9 @@ def _describe_file(
 ) -> list[tuple[str, object]]:
     say = request.say
     return [
-        (say("Tệp", "File"), name),
-        (say("Định dạng hoặc bảng mã", "Format or encoding"), table.encoding),
-        (say("Số dòng đã đọc", "Rows read"), len(table.lines)),
+        (say("File"), name),
+        (say("Format or encoding"), table.encoding),
+        (say("Rows read"), len(table.lines)),
     ]
 
 
@@ -179,8 +179,8 @@ def _build_sample_table(request: ConsoleRequest, table: ParsedTable) -> SummaryT
     }
     headings = [name if name == column else f"{name} → {column}" for column, name in used.items()]
     return SummaryTable(
-        title=request.say("Các dòng đầu tiên như đã đọc", "First rows as they were read"),
-        columns=[request.say("Dòng", "Row"), *headings],
+        title=request.say("First rows as they were read"),
+        columns=[request.say("Row"), *headings],
         rows=[
             (line.where, *(line.cells[column] or "–" for column in used))
             for line in table.lines[:_SAMPLE_ROWS]
@@ -189,9 +189,8 @@ def _build_sample_table(request: ConsoleRequest, table: ParsedTable) -> SummaryT
 
 
 def _build_file_field(name: str, label: BilingualText) -> FormField:
-    formats = BilingualText(
-        vi="Tệp Excel, OpenDocument hoặc CSV, với tên cột bằng tiếng Việt hoặc tiếng Anh.",
-        en="An Excel, OpenDocument or CSV file with column names in Vietnamese or English.",
+    formats = localize(
+        "An Excel, OpenDocument or CSV file with column names in Vietnamese or English."
     )
     return FormField(name, label, FieldKind.FILE, help=formats, accept=".xlsx,.xls,.ods,.csv,.txt")
 
@@ -199,11 +198,11 @@ def _build_file_field(name: str, label: BilingualText) -> FormField:
 def _link_templates(kind: str) -> Sequence[tuple[BilingualText, str]]:
     return (
         (
-            BilingualText(vi="Tải tệp mẫu Excel", en="Download the Excel template"),
+            localize("Download the Excel template"),
             f"{TEMPLATE_PATH}?kind={kind}",
         ),
         (
-            BilingualText(vi="Tải tệp mẫu CSV", en="Download the CSV template"),
+            localize("Download the CSV template"),
             f"{TEMPLATE_PATH}?kind={kind}&format=csv",
         ),
     )
@@ -214,17 +213,11 @@ FORMS: Final = (
         path="/admin/office/import",
         command="office import",
         section=SECTION,
-        description=BilingualText(
-            vi="Mỗi dòng cần có mã, tên và cấp của một cơ quan. Việc nhập chỉ thêm cơ quan mới, "
-            "không sửa cơ quan đã có. Nếu có dòng bị lỗi, danh mục không thay đổi.",
-            en="Each row needs the code, name and level of an office. An import adds new offices "
-            "and never changes existing ones. If any row has an error, nothing is imported.",
+        description=localize(
+            "Each row needs the code, name and level of an office. An import adds new offices and "
+            "never changes existing ones. If any row has an error, nothing is imported."
         ),
-        fields=(
-            _build_file_field(
-                "source", BilingualText(vi="Danh sách cơ quan", en="List of offices")
-            ),
-        ),
+        fields=(_build_file_field("source", localize("List of offices")),),
         links=_link_templates("offices"),
         prepare=_prepare_import,
         is_scoped=True,
@@ -233,18 +226,11 @@ FORMS: Final = (
         path="/admin/office/apply",
         command="office apply",
         section=REORGANISATION_SECTION,
-        description=BilingualText(
-            vi="Mỗi dòng là một nội dung sáp nhập, chia tách, đổi tên, đổi mã, chuyển cấp trên "
-            "hoặc giải thể, được ghi nhận theo thứ tự. Nếu có dòng bị lỗi, danh mục không "
-            "thay đổi.",
-            en="Each row merges, divides, renames, recodes, moves or closes offices, in the order "
-            "of the file. If any row has an error, nothing is recorded.",
+        description=localize(
+            "Each row merges, divides, renames, recodes, moves or closes offices, in the order of "
+            "the file. If any row has an error, nothing is recorded."
         ),
-        fields=(
-            _build_file_field(
-                "plan", BilingualText(vi="Phương án sắp xếp", en="Reorganisation plan")
-            ),
-        ),
+        fields=(_build_file_field("plan", localize("Reorganisation plan")),),
         links=_link_templates("plan"),
         prepare=_prepare_plan,
         is_scoped=True,

@@ -27,7 +27,7 @@ from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.directory.records import find_valid_fact
 from axis.directory.values import Office, OfficeKind, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError
@@ -35,14 +35,12 @@ from axis.formats.spelling import clean_up_text
 from axis.services.offices.changes import add_office, set_office_contact, set_office_state
 
 _CONTACT_FIELDS: Final = (
-    FormField("email", BilingualText(vi="Thư điện tử", en="Email"), required=False),
-    FormField(
-        "phone", BilingualText(vi="Điện thoại", en="Telephone"), required=False, max_length=64
-    ),
-    FormField("address", BilingualText(vi="Địa chỉ", en="Address"), required=False, max_length=300),
+    FormField("email", localize("Email"), required=False),
+    FormField("phone", localize("Telephone"), required=False, max_length=64),
+    FormField("address", localize("Address"), required=False, max_length=300),
 )
-_KIND_LABEL: Final = BilingualText(vi="Loại cơ quan", en="Office type")
-_VALID_FROM_LABEL: Final = BilingualText(vi="Hoạt động từ ngày", en="Active from")
+_KIND_LABEL: Final = localize("Office type")
+_VALID_FROM_LABEL: Final = localize("Active from")
 
 
 def _prefill_add(request: ConsoleRequest) -> Mapping[str, str]:
@@ -61,13 +59,12 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     office = after.get_office(change.list_office_ids()[0], request.now)
     assert office is not None  # noqa: S101  the change adds it
     no_system_warning = say(
-        "Văn bản gửi tới cơ quan này sẽ được tạm giữ cho đến khi cơ quan được gán hệ thống.",
-        "Documents for this office will be held until a system is assigned to it.",
+        "Documents for this office will be held until a system is assigned to it."
     )
     named = format_office(office)
     return previewed.build_plan(
-        summary=say(f"{named} sẽ được thêm vào danh mục.", f"{named} will be added."),
-        message=say(f"Đã thêm {named} vào danh mục.", f"{named} was added."),
+        summary=say("{named} will be added.", named=named),
+        message=say("{named} was added.", named=named),
         facts=[
             (say(PARENT_LABEL), format_office(parent) if parent else "–"),
             (say(LEVEL_LABEL), get_label(office.level, request.lang)),
@@ -94,11 +91,11 @@ def _find_parent(request: ConsoleRequest, given: FormInput) -> Office | None:
 
 def _list_next_steps(request: ConsoleRequest, office: Office) -> list[tuple[str, str]]:
     steps = (
-        ("/admin/system/add", "Thêm hệ thống cho cơ quan này", "Add a system for this office"),
-        ("/admin/system/assign", "Gán một hệ thống đã có", "Assign an existing system"),
-        ("/admin/certificate/register", "Đăng ký chứng thư số", "Register a certificate"),
+        ("/admin/system/add", localize("Add a system for this office")),
+        ("/admin/system/assign", localize("Assign an existing system")),
+        ("/admin/certificate/register", localize("Register a certificate")),
     )
-    return [(request.say(vi, en), request.link(path, office=office.code)) for path, vi, en in steps]
+    return [(request.say(text), request.link(path, office=office.code)) for path, text in steps]
 
 
 def _prefill_contact(request: ConsoleRequest) -> Mapping[str, str]:
@@ -125,10 +122,7 @@ def _prepare_contact(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         now=request.now,
     )
     named = format_office(office)
-    summary = request.say(
-        f"Thông tin liên hệ của {named} sẽ được thay thế.",
-        f"The contact details of {named} will be replaced.",
-    )
+    summary = request.say("The contact details of {named} will be replaced.", named=named)
     return build_effects_plan(preview_change(request, service), summary, start)
 
 
@@ -146,9 +140,9 @@ def _prepare_state(state: OfficeState, request: ConsoleRequest, given: FormInput
     )
     named = format_office(office)
     if state is OfficeState.SUSPENDED:
-        summary = request.say(f"{named} sẽ tạm ngừng hoạt động.", f"{named} will be suspended.")
+        summary = request.say("{named} will be suspended.", named=named)
     else:
-        summary = request.say(f"{named} sẽ hoạt động trở lại.", f"{named} will become active.")
+        summary = request.say("{named} will become active.", named=named)
     return build_effects_plan(
         preview_change(request, service), summary, start, basis=given["basis"]
     )
@@ -159,25 +153,20 @@ FORMS: Final = (
         path="/admin/office/add",
         command="office import",
         section=SECTION,
-        title=BilingualText(vi="Thêm cơ quan", en="Add an office"),
-        description=BilingualText(
-            vi="Thêm một cơ quan vào danh mục. Sau đó, hãy gán hệ thống và đăng ký chứng thư số "
-            "để cơ quan gửi, nhận được văn bản.",
-            en="Add one office to the directory. It can exchange documents once it has a system "
-            "and a certificate.",
+        title=localize("Add an office"),
+        description=localize(
+            "Add one office to the directory. It can exchange documents once it has a system and a "
+            "certificate."
         ),
         fields=(
-            FormField(
-                "code", CODE_LABEL, help=BilingualText(vi="Ví dụ: H49.12", en="For example, H49.12")
-            ),
+            FormField("code", CODE_LABEL, help=localize("For example, H49.12")),
             FormField("name", NAME_LABEL),
             build_office_field(
                 "parent_code",
                 PARENT_LABEL,
                 required=False,
-                note=BilingualText(
-                    vi="Chỉ cơ quan trung ương và UBND cấp tỉnh mới được để trống.",
-                    en="Only a central office or the top office of a province has no parent.",
+                note=localize(
+                    "Only a central office or the top office of a province has no parent."
                 ),
             ),
             FormField(
@@ -200,10 +189,8 @@ FORMS: Final = (
         path="/admin/office/contact",
         command="office contact",
         section=SECTION,
-        description=BilingualText(
-            vi="Đơn vị vận hành Trục dùng thông tin này để liên lạc. Ô để trống sẽ xóa giá trị cũ.",
-            en="The operator uses these details to reach the office. An empty field clears its "
-            "value.",
+        description=localize(
+            "The operator uses these details to reach the office. An empty field clears its value."
         ),
         fields=(OFFICE_FIELD, *_CONTACT_FIELDS, START_FIELD),
         prepare=_prepare_contact,
@@ -214,10 +201,7 @@ FORMS: Final = (
         path="/admin/office/suspend",
         command="office suspend",
         section=SECTION,
-        description=BilingualText(
-            vi="Văn bản gửi tới cơ quan sẽ được tạm giữ cho đến khi cơ quan hoạt động trở lại.",
-            en="Documents for the office are held until it is resumed.",
-        ),
+        description=localize("Documents for the office are held until it is resumed."),
         fields=(OFFICE_FIELD, START_FIELD, OPTIONAL_BASIS_FIELD),
         prepare=partial(_prepare_state, OfficeState.SUSPENDED),
         is_scoped=True,
@@ -226,10 +210,8 @@ FORMS: Final = (
         path="/admin/office/resume",
         command="office resume",
         section=SECTION,
-        description=BilingualText(
-            vi="Áp dụng cho cơ quan đang tạm ngừng hoặc chưa hoạt động. Văn bản đang tạm giữ sẽ "
-            "được gửi tiếp tự động.",
-            en="Activate a suspended or planned office. Its held documents are then released.",
+        description=localize(
+            "Activate a suspended or planned office. Its held documents are then released."
         ),
         fields=(OFFICE_FIELD, START_FIELD, OPTIONAL_BASIS_FIELD),
         prepare=partial(_prepare_state, OfficeState.ACTIVE),

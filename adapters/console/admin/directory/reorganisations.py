@@ -24,7 +24,7 @@ from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice, parse_successors
 from axis.directory.values import OfficeLevel, SuccessionKind, to_micros
 from axis.errors import AxisError
@@ -36,49 +36,39 @@ _DetailReader = Callable[[ConsoleRequest, FormInput], Mapping[str, Any]]
 _MAX_NAMED_OFFICES: Final = 5
 _OFFICES_FIELD: Final = build_office_field(
     "codes",
-    BilingualText(vi="Các cơ quan", en="Offices"),
+    localize("Offices", context="administration"),
     is_list=True,
-    note=BilingualText(vi="Các mã cách nhau bằng dấu phẩy.", en="Separate the codes with commas."),
+    note=localize("Separate the codes with commas."),
 )
-_NEW_NAME_FIELD: Final = FormField("name", BilingualText(vi="Tên mới", en="New name"))
-_NEW_CODE_FIELD: Final = FormField("new_code", BilingualText(vi="Mã định danh mới", en="New code"))
+_NEW_NAME_FIELD: Final = FormField("name", localize("New name"))
+_NEW_CODE_FIELD: Final = FormField("new_code", localize("New code"))
 _SUCCESSOR_FIELD: Final = build_office_field(
     "into",
-    BilingualText(vi="Cơ quan kế thừa", en="Successor"),
-    note=BilingualText(
-        vi="Chọn một cơ quan đã có, hoặc nhập mã của cơ quan thành lập mới.",
-        en="Choose an existing office, or enter the code of a new one.",
-    ),
+    localize("Successor"),
+    note=localize("Choose an existing office, or enter the code of a new one."),
 )
 _NEW_SUCCESSORS_FIELD: Final = FormField(
     "new_offices",
-    BilingualText(vi="Cơ quan kế thừa thành lập mới", en="New successors"),
+    localize("New successors"),
     required=False,
-    help=BilingualText(
-        vi="Ghi MÃ=TÊN, cách nhau bằng dấu chấm phẩy. Ví dụ: H49.7=UBND xã A; H49.8=UBND xã B",
-        en="Write CODE=NAME, separated by semicolons. For example: H49.7=UBND xã A; H49.8=UBND "
-        "xã B",
+    help=localize(
+        "Write CODE=NAME, separated by semicolons. For example: H49.7=UBND xã A; H49.8=UBND xã B"
     ),
     max_length=4000,
 )
 _NEW_OFFICE_FIELDS: Final = (
     build_office_field(
         "parent",
-        BilingualText(vi="Cấp trên của cơ quan mới", en="Parent of a new office"),
+        localize("Parent of a new office"),
         required=False,
-        note=BilingualText(
-            vi="Mặc định là cấp trên của cơ quan cũ đầu tiên.",
-            en="The default is the parent of the first former office.",
-        ),
+        note=localize("The default is the parent of the first former office."),
     ),
     FormField(
         "system",
-        BilingualText(vi="Mã hệ thống của cơ quan mới", en="System ID for a new office"),
+        localize("System ID for a new office"),
         required=False,
-        help=BilingualText(
-            vi="Mặc định là hệ thống của cơ quan cũ. Bắt buộc nếu các cơ quan cũ dùng nhiều hệ "
-            "thống.",
-            en="The default is the former office's system. Required if they use different systems.",
+        help=localize(
+            "The default is the former office's system. Required if they use different systems."
         ),
     ),
 )
@@ -87,15 +77,14 @@ _DECISION_FIELDS: Final = (
         "on",
         DATE_LABEL,
         FieldKind.DATE,
-        help=BilingualText(
-            vi="Có thể ghi nhận trước. Thay đổi tự động có hiệu lực từ 0 giờ của ngày này.",
-            en="You can record a change in advance. It takes effect at the start of this day.",
+        help=localize(
+            "You can record a change in advance. It takes effect at the start of this day."
         ),
     ),
     FormField(
         "basis",
         BASIS_LABEL,
-        help=BilingualText(vi="Ví dụ: NQ 202/2025/QH15", en="For example, NQ 202/2025/QH15"),
+        help=localize("For example, NQ 202/2025/QH15"),
     ),
 )
 
@@ -153,7 +142,7 @@ def _check_new_successor(
     request: ConsoleRequest, successor: SuccessorOffice, field: FormField
 ) -> SuccessorOffice:
     if not successor.name:
-        reason = request.say("cần ghi MÃ=TÊN", "expected CODE=NAME")
+        reason = request.say("expected CODE=NAME")
         raise AxisError("console.field-invalid", field=request.say(field.label), reason=reason)
     return successor
 
@@ -204,24 +193,17 @@ def _build_form(
 FORMS: Final = (
     _build_form(
         SuccessionKind.MERGE,
-        description=BilingualText(
-            vi="Các cơ quan bị sáp nhập chấm dứt hoạt động. Văn bản và các cơ quan trực thuộc của "
-            "chúng được chuyển cho cơ quan kế thừa.",
-            en="The offices close. Their documents and subordinate offices go to the successor.",
+        description=localize(
+            "The offices close. Their documents and subordinate offices go to the successor."
         ),
         fields=(
             _OFFICES_FIELD,
             _SUCCESSOR_FIELD,
             FormField(
                 "name",
-                BilingualText(
-                    vi="Tên của cơ quan kế thừa thành lập mới", en="Name of a new successor"
-                ),
+                localize("Name of a new successor"),
                 required=False,
-                help=BilingualText(
-                    vi="Để trống nếu sáp nhập vào một cơ quan đã có.",
-                    en="Leave this empty to merge into an existing office.",
-                ),
+                help=localize("Leave this empty to merge into an existing office."),
             ),
             *_NEW_OFFICE_FIELDS,
         ),
@@ -229,17 +211,15 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.SPLIT,
-        description=BilingualText(
-            vi="Cơ quan chấm dứt hoạt động, trừ khi chính nó là một cơ quan kế thừa. Cần ít nhất "
-            "một quy tắc để xác định nơi nhận của văn bản gửi tới cơ quan đã chấm dứt.",
-            en="The office closes unless it is one of the successors. A closing office needs at "
-            "least one rule that decides which successor receives its documents.",
+        description=localize(
+            "The office closes unless it is one of the successors. A closing office needs at least "
+            "one rule that decides which successor receives its documents."
         ),
         fields=(
             OFFICE_FIELD,
             build_office_field(
                 "into",
-                BilingualText(vi="Cơ quan kế thừa đã có", en="Existing successors"),
+                localize("Existing successors"),
                 required=False,
                 is_list=True,
             ),
@@ -251,36 +231,29 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.RENAME,
-        description=BilingualText(
-            vi="Mã định danh không thay đổi. Vẫn có thể tìm cơ quan theo tên cũ.",
-            en="The code stays the same, and a search still finds the office by its former name.",
+        description=localize(
+            "The code stays the same, and a search still finds the office by its former name."
         ),
         fields=(OFFICE_FIELD, _NEW_NAME_FIELD),
         read_details=_read_renaming,
     ),
     _build_form(
         SuccessionKind.RECODE,
-        description=BilingualText(
-            vi="Văn bản gửi tới mã cũ vẫn được chuyển phát cho cơ quan.",
-            en="Documents addressed to the former code are still delivered to the office.",
+        description=localize(
+            "Documents addressed to the former code are still delivered to the office."
         ),
         fields=(OFFICE_FIELD, _NEW_CODE_FIELD),
         read_details=_read_code_change,
     ),
     _build_form(
         SuccessionKind.MOVE,
-        description=BilingualText(
-            vi="Chuyển cơ quan sang trực thuộc một cơ quan khác, hoặc thay đổi cấp của cơ quan.",
-            en="Give offices another parent office, another level, or both.",
-        ),
+        description=localize("Give offices another parent office, another level, or both."),
         fields=(
             _OFFICES_FIELD,
-            build_office_field(
-                "parent", BilingualText(vi="Cơ quan cấp trên mới", en="New parent"), required=False
-            ),
+            build_office_field("parent", localize("New parent"), required=False),
             FormField(
                 "level",
-                BilingualText(vi="Cấp mới", en="New level"),
+                localize("New level"),
                 FieldKind.CHOICE,
                 required=False,
                 choices=list_choices(OfficeLevel),
@@ -290,10 +263,8 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.CLOSE,
-        description=BilingualText(
-            vi="Văn bản gửi tới cơ quan đã giải thể sẽ bị tạm giữ. Nếu có cơ quan kế thừa, hãy "
-            "dùng chức năng sáp nhập.",
-            en="Documents for a closed office are held. If it has a successor, merge it instead.",
+        description=localize(
+            "Documents for a closed office are held. If it has a successor, merge it instead."
         ),
         fields=(_OFFICES_FIELD,),
     ),

@@ -23,7 +23,7 @@ from adapters.console.naming import (
 from adapters.console.office_facts import describe_fact
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_short_datetime
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.directory.change import DirectoryChange
 from axis.directory.records import StoredFact
 from axis.directory.snapshot import Directory
@@ -33,11 +33,8 @@ from axis.services.offices.changes import record_reversal
 
 _VERSION_FIELD: Final = FormField(
     "version",
-    BilingualText(vi="Số của thay đổi", en="Change number"),
-    help=BilingualText(
-        vi="Số này có trong mục lịch sử thay đổi ở trang của cơ quan.",
-        en="The change history on an office's page shows this number.",
-    ),
+    localize("Change number", context="administration"),
+    help=localize("The change history on an office's page shows this number."),
     max_length=9,
 )
 
@@ -59,11 +56,11 @@ def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     change, original = previewed.plan.change, previewed.plan.original
     comparison = DirectoryComparison(previewed, request.now)
     return previewed.build_plan(
-        summary=say(f"Thay đổi số {version} sẽ bị hủy.", f"Change {version} will be revoked."),
-        message=say(f"Đã hủy thay đổi số {version}.", f"Change {version} was revoked."),
+        summary=say("Change {version} will be revoked.", version=version),
+        message=say("Change {version} was revoked.", version=version),
         facts=[
-            (say("Người cập nhật", "Recorded by"), original.recorded_by),
-            (say("Thời điểm cập nhật", "Recorded at"), format_short_datetime(original.recorded_at)),
+            (say("Recorded by"), original.recorded_by),
+            (say("Recorded at"), format_short_datetime(original.recorded_at)),
             (say(BASIS_LABEL), original.legal_basis or "–"),
         ],
         tables=[
@@ -95,18 +92,16 @@ def _list_entry_tables(
             for fact in facts
             if not isinstance(fact, OfficeFact)
         ]
-        return SummaryTable(
-            title=title, columns=(say(OFFICE_LABEL), say("Nội dung", "Entry")), rows=rows
-        )
+        return SummaryTable(title=title, columns=(say(OFFICE_LABEL), say("Entry")), rows=rows)
 
     return [
         SummaryTable(
-            title=say("Cơ quan bị xóa khỏi danh mục", "Offices that are removed"),
+            title=say("Offices that are removed"),
             columns=(say(OFFICE_LABEL),),
             rows=[(name(f.office_id),) for f in change.retired if isinstance(f, OfficeFact)],
         ),
-        build_table(say("Thông tin bị hủy", "Entries that are removed"), change.retired),
-        build_table(say("Thông tin được khôi phục", "Entries that are restored"), change.added),
+        build_table(say("Entries that are removed"), change.retired),
+        build_table(say("Entries that are restored"), change.added),
     ]
 
 
@@ -115,11 +110,9 @@ FORMS: Final = (
         path="/admin/office/revoke",
         command="office revoke",
         section=REORGANISATION_SECTION,
-        description=BilingualText(
-            vi="Dùng khi một thay đổi được ghi nhầm. Việc hủy được ghi nhận như một thay đổi mới. "
-            "Văn bản đã chuyển phát không bị ảnh hưởng.",
-            en="Use this if a change was recorded by mistake. The reversal is recorded as a new "
-            "change. Documents that were already delivered are not affected.",
+        description=localize(
+            "Use this if a change was recorded by mistake. The reversal is recorded as a new "
+            "change. Documents that were already delivered are not affected."
         ),
         fields=(_VERSION_FIELD, OPTIONAL_BASIS_FIELD),
         prepare=_prepare,

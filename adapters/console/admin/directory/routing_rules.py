@@ -16,7 +16,7 @@ from adapters.console.admin.directory.fields import (
 from adapters.console.admin.forms import ActionPlan, AdminForm, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.request import ConsoleRequest
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.directory.reorganisations import parse_name_code_pairs
 from axis.errors import AxisError
 from axis.formats.spelling import clean_up_text
@@ -24,38 +24,31 @@ from axis.services.offices.changes import set_successor_rules
 
 _DEFAULT_FIELD: Final = build_office_field(
     "default",
-    BilingualText(vi="Nơi nhận mặc định", en="Default successor"),
+    localize("Default successor"),
     required=False,
-    note=BilingualText(
-        vi="Cơ quan kế thừa nhận các văn bản không khớp với quy tắc nào khác.",
-        en="This successor receives the documents that match no other rule.",
-    ),
+    note=localize("This successor receives the documents that match no other rule."),
 )
 _HOLD_FIELD: Final = FormField(
     "hold",
-    BilingualText(vi="Người quyết định nơi nhận", en="Person who decides"),
+    localize("Person who decides"),
     required=False,
-    help=BilingualText(
-        vi="Thay cho nơi nhận mặc định: văn bản được tạm giữ để người này chọn nơi nhận.",
-        en="Instead of a default successor, documents are held until this person chooses one.",
+    help=localize(
+        "Instead of a default successor, documents are held until this person chooses one."
     ),
 )
 _PAIR_FIELDS: Final = (
     FormField(
         "document_types",
-        BilingualText(vi="Quy tắc theo loại văn bản", en="Rules by document type"),
+        localize("Rules by document type"),
         required=False,
-        help=BilingualText(
-            vi="Ví dụ: Báo cáo=H49.7; Tờ trình=H49.8",
-            en="For example: Báo cáo=H49.7; Tờ trình=H49.8",
-        ),
+        help=localize("For example: Báo cáo=H49.7; Tờ trình=H49.8"),
         max_length=4000,
     ),
     FormField(
         "subunits",
-        BilingualText(vi="Quy tắc theo đơn vị trực thuộc cũ", en="Rules by former subunit"),
+        localize("Rules by former subunit"),
         required=False,
-        help=BilingualText(vi="Ví dụ: Thôn Đông=H49.7", en="For example: Thôn Đông=H49.7"),
+        help=localize("For example: Thôn Đông=H49.7"),
         max_length=4000,
     ),
 )
@@ -70,7 +63,7 @@ def read_rules(request: ConsoleRequest, given: FormInput) -> dict[str, Any]:
         try:
             rules[field.name] = parse_name_code_pairs(clean_up_text(given[field.name]))
         except ValueError as error:
-            reason = say("cần ghi TÊN=MÃ", "expected NAME=CODE")
+            reason = say("expected NAME=CODE")
             raise AxisError(
                 "console.field-invalid", field=say(field.label), reason=reason
             ) from error
@@ -89,15 +82,12 @@ def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         **read_rules(request, given),
     )
     named = format_office(office)
-    summary = request.say(
-        f"Quy tắc chuyển văn bản của {named} sẽ thay đổi.",
-        f"The routing rules of {named} will change.",
-    )
+    summary = request.say("The routing rules of {named} will change.", named=named)
     return build_effects_plan(preview_change(request, service), summary, start)
 
 
 _DIVIDED_OFFICE_FIELD: Final = build_office_field(
-    "code", BilingualText(vi="Cơ quan đã chia tách", en="Divided office"), with_closed=True
+    "code", localize("Divided office"), with_closed=True
 )
 
 FORMS: Final = (
@@ -105,11 +95,9 @@ FORMS: Final = (
         path="/admin/office/rule",
         command="office rule",
         section=REORGANISATION_SECTION,
-        description=BilingualText(
-            vi="Quy tắc mới thay thế quy tắc cũ cho cùng trường hợp. Văn bản đang tạm giữ được "
-            "chuyển tiếp tự động khi khớp với một quy tắc.",
-            en="A new rule replaces the earlier rule for the same case. Held documents are "
-            "released automatically when a rule matches them.",
+        description=localize(
+            "A new rule replaces the earlier rule for the same case. Held documents are released "
+            "automatically when a rule matches them."
         ),
         fields=(_DIVIDED_OFFICE_FIELD, *RULE_FIELDS, START_FIELD),
         prepare=_prepare,
