@@ -6,9 +6,11 @@ from pathlib import Path
 
 import click
 
+from axis.bilingual import localize
 from axis.commands.support.language import translate
 from axis.commands.support.output import print_line
 from axis.commands.support.session import CommandSession
+from axis.errors import Lang
 
 #: The example programs that ``--types`` runs; they are missing in an installed package.
 EXAMPLES_FOLDER = Path(__file__).parents[3] / "examples"
@@ -121,52 +123,39 @@ def demo(
         if not keep:
             shutil.rmtree(home, ignore_errors=True)
     seconds = time.monotonic() - began
-    vietnamese = session.lang == "vi"
+    lang = session.lang
     if wrong:
-        click.echo(
-            f"\ncác bước kiểm tra không đạt: {'; '.join(wrong)}"
-            if vietnamese
-            else f"\nfailed checks: {'; '.join(wrong)}"
-        )
+        click.echo(localize("\nfailed checks: {checks}", checks="; ".join(wrong)).in_language(lang))
         context.exit(1)
-    click.echo(
-        f"\ntất cả các bước kiểm tra đều đạt ({seconds:.0f} giây)"
-        if vietnamese
-        else f"\nall checks passed ({seconds:.0f} s)"
-    )
-    click.echo(_format_next_steps(vietnamese=vietnamese))
+    click.echo(localize("\nall checks passed ({seconds:.0f} s)", seconds=seconds).in_language(lang))
+    click.echo(_format_next_steps(lang))
     if not (types or two_axes):
-        _print_files(home, vietnamese=vietnamese)
+        _print_files(home, lang)
 
 
-def _print_files(home: Path, *, vietnamese: bool) -> None:
+def _print_files(home: Path, lang: Lang) -> None:
     """Name the files that the demo leaves."""
     from adapters.tools.demo import questions
     from adapters.tools.demo.evidence import get_evidence_page
 
     folder = questions.get_audit_folder(home)
     files = {
-        folder / questions.AUDIT_FILE: (
-            "the audit file, beside axis.vkey and ledger.zip",
-            "tệp kiểm toán, kèm theo axis.vkey và ledger.zip",
+        folder / questions.AUDIT_FILE: localize("the audit file, beside axis.vkey and ledger.zip"),
+        folder / questions.WORKBOOK_FILE: localize("its workbook"),
+        folder / questions.VERIFIER_FILE: localize(
+            "verifies the audit file in a browser, with the fingerprint above"
         ),
-        folder / questions.WORKBOOK_FILE: ("its workbook", "bảng tính của tệp kiểm toán"),
-        folder / questions.VERIFIER_FILE: (
-            "verifies the audit file in a browser, with the fingerprint above",
-            "xác minh tệp kiểm toán trên trình duyệt bằng mã vân tay ở trên",
-        ),
-        get_evidence_page(home): (
-            "the directive's evidence page (it has a button for English)",
-            "trang chứng cứ của văn bản chỉ đạo",
+        get_evidence_page(home): localize(
+            "the directive's evidence page (it has a button for English)"
         ),
     }
-    click.echo("\ncác tệp có thể mở:" if vietnamese else "\nfiles to open:")
+    click.echo(localize("\nfiles to open:").in_language(lang))
     width = max(len(str(path)) for path in files)
-    for path, labels in files.items():
-        print_line(f"  {path!s:{width}}  {labels[vietnamese]}")
+    for path, label in files.items():
+        print_line(f"  {path!s:{width}}  {label.in_language(lang)}")
 
 
-def _format_next_steps(*, vietnamese: bool) -> str:
+def _format_next_steps(lang: Lang) -> str:
     """Return suggested commands to try after the demo.
 
     The commands depend on whether the demo runs from a source checkout.
@@ -175,25 +164,13 @@ def _format_next_steps(*, vietnamese: bool) -> str:
     serve = "./run serve" if is_checkout else "axis serve --private-broker"
     demo = "./run demo" if is_checkout else "axis demo"
     steps = {
-        f"{demo} --showcase": (
-            "explore the console with simulated data of the whole country",
-            "dùng thử trang quản trị với dữ liệu mô phỏng của cả nước",
+        f"{demo} --showcase": localize(
+            "explore the console with simulated data of the whole country"
         ),
-        serve: (
-            "start the axis and its console, and leave them running",
-            "khởi động và duy trì Trục cùng trang quản trị",
-        ),
-        f"{demo} --door rest": (
-            "send the same documents over HTTP",
-            "gửi các văn bản trên qua HTTP",
-        ),
-        f"{demo} --two-axes": (
-            "demonstrate two installations and a link failure",
-            "trình diễn hai Trục liên thông và tình huống mất kết nối",
-        ),
+        serve: localize("start the axis and its console, and leave them running"),
+        f"{demo} --door rest": localize("send the same documents over HTTP"),
+        f"{demo} --two-axes": localize("demonstrate two installations and a link failure"),
     }
     width = max(map(len, steps))
-    lines = [f"  {step:{width}}  {says[vietnamese]}" for step, says in steps.items()]
-    return "\n".join(
-        ["các lệnh có thể thử tiếp:" if vietnamese else "commands to try next:", *lines]
-    )
+    lines = [f"  {step:{width}}  {says.in_language(lang)}" for step, says in steps.items()]
+    return "\n".join([localize("commands to try next:").in_language(lang), *lines])

@@ -11,6 +11,7 @@ from pathlib import Path
 from adapters.tools.demo.installation import DemoAxis
 from adapters.tools.demo.steps import DemoReporter
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import localize
 from axis.services.audit.evidence.container import PAGE_PATH
 from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.verify import verify_evidence
@@ -30,8 +31,7 @@ def verify_ledger(axis: DemoAxis, teller: DemoReporter) -> None:
     if status is None or status.log is None:
         teller.check(
             False,
-            "the ledger entries were signed in time",
-            "các bản ghi sổ cái được ký trong thời gian cho phép",
+            localize("the ledger entries were signed in time"),
         )
         return
     verdict = verify_log(
@@ -44,8 +44,10 @@ def verify_ledger(axis: DemoAxis, teller: DemoReporter) -> None:
     size = status.size
     teller.check(
         verdict.is_valid and verdict.entries == size > 0,
-        f"all {size} entries match the ledger's signature, so none was changed or removed",
-        f"cả {size} bản ghi đều khớp với chữ ký số của sổ cái, không bản ghi nào bị sửa hoặc xóa",
+        localize(
+            "all {size} entries match the ledger's signature, so none was changed or removed",
+            size=size,
+        ),
     )
 
 
@@ -68,8 +70,7 @@ def export_evidence(axis: DemoAxis, document: str, folder: Path, teller: DemoRep
     statement = verify_evidence(content, keys).statement
     teller.check(
         statement is not None and not statement.unsigned_entries,
-        "the evidence was verified with only the ledger's public key",
-        "gói chứng cứ được xác minh chỉ bằng khóa công khai của sổ cái",
+        localize("the evidence was verified with only the ledger's public key"),
     )
     with zipfile.ZipFile(io.BytesIO(content)) as container:
         container.extractall(folder)

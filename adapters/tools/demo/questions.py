@@ -14,6 +14,7 @@ from typing import Final
 from adapters.tools.demo.country import COMMUNES, get_office_name
 from adapters.tools.demo.sample_packages import DIRECTIVE_CODE, REPORT_CODE
 from adapters.tools.demo.steps import DemoReporter
+from axis.bilingual import localize
 
 AUDIT_FILE: Final = "audit.zip"
 WORKBOOK_FILE: Final = "audit.xlsx"
@@ -68,14 +69,12 @@ def show_status(terminal: DemoTerminal) -> None:
     """Ask for the status of the delivered report, and who must answer the directive's recall."""
     terminal.reporter.check(
         terminal.run(f"status {REPORT_CODE.sign}") is not None,
-        "the answer confirms that the report has arrived",
-        "kết quả tra cứu xác nhận báo cáo đã đến nơi nhận",
+        localize("the answer confirms that the report has arrived"),
     )
     answer = terminal.run(f"stuck --requests --document {DIRECTIVE_CODE.sign}") or ""
     terminal.reporter.check(
         all(get_office_name(code) in answer for code in COMMUNES),
-        "the answer names the three communes that still have to answer the recall",
-        "kết quả tra cứu nêu đủ ba xã chưa phản hồi yêu cầu thu hồi",
+        localize("the answer names the three communes that still have to answer the recall"),
     )
 
 
@@ -92,8 +91,7 @@ def export_audit_file(terminal: DemoTerminal) -> None:
     )
     terminal.reporter.check(
         is_verified,
-        "the audit file was verified with only the public key and a copy of the ledger",
-        "tệp kiểm toán được xác minh chỉ bằng khóa công khai và bản sao sổ cái",
+        localize("the audit file was verified with only the public key and a copy of the ledger"),
     )
     if is_verified:
         folder = get_audit_folder(terminal.home)

@@ -29,6 +29,7 @@ from adapters.tools.demo.sample_packages import DIRECTIVE_CODE, SamplePackageBui
 from adapters.tools.demo.sending import DemoOffices
 from adapters.tools.demo.signed_documents import show_signed_documents
 from adapters.tools.demo.steps import DemoReporter, run_demo_steps
+from axis.bilingual import localize
 from axis.directory.values import ReceiveMethod
 from axis.errors import Lang
 from axis.operations.embedded.ports import find_free_ports
@@ -70,8 +71,10 @@ def run_demo(
     home.mkdir(parents=True)
     reporter = DemoReporter(lang, echo)
     reporter.print_heading(
-        "Starting a temporary axis for the Government Office, Nghệ An province and three communes",
-        "Khởi động một Trục tạm thời cho Văn phòng Chính phủ, tỉnh Nghệ An và ba xã",
+        localize(
+            "Starting a temporary axis for the Government Office, Nghệ An province and three "
+            "communes"
+        ),
     )
     kind = CHANNELS[door] if door else None
     by_amqp = kind is not None and kind.by_amqp
@@ -96,41 +99,38 @@ def run_demo(
         stack.callback(axis.stop)
         opened = kind(axis) if kind else None
         if door:
-            reporter.print_note(
-                f"các cơ quan kết nối bằng phương thức {door}"
-                if lang == "vi"
-                else f"the offices connect through the {door} interface"
-            )
+            note = localize("the offices connect through the {door} interface", door=door)
+            reporter.print_note(note.in_language(lang))
         # Without a channel, the offices need neither the HTTP nor the AMQP API.
         axis.start(*() if door else ("notary", "clock"))
         sample_packages = SamplePackageBuilder(samples, now=datetime.now(UTC))
         if source := sample_packages.samples:
             reporter.print_note(
-                f"văn bản được tạo từ các gói tin mẫu trong {source}"
-                if lang == "vi"
-                else f"the documents are based on the sample packages in {source}"
+                localize(
+                    "the documents are based on the sample packages in {source}", source=source
+                ).in_language(lang)
             )
         asyncio.run(_run_steps(axis, sample_packages, reporter, opened))
         reporter.print_heading(
-            "7. An auditor verifies the ledger, in which the axis has recorded these events",
-            "7. Người kiểm tra đối chiếu sổ cái, nơi Trục đã ghi lại các sự kiện trên",
+            localize(
+                "7. An auditor verifies the ledger, in which the axis has recorded these events"
+            ),
         )
         verify_ledger(axis, reporter)
         if not reporter.wrong:
             reporter.print_heading(
-                "8. The auditor exports the evidence of who received the directive, and when",
-                "8. Người kiểm tra xuất gói chứng cứ về việc gửi, nhận văn bản chỉ đạo",
+                localize(
+                    "8. The auditor exports the evidence of who received the directive, and when"
+                ),
             )
             export_evidence(axis, DIRECTIVE_CODE.sign, evidence_folder, reporter)
             terminal = DemoTerminal(home, reporter)
             reporter.print_heading(
-                "9. An administrator asks where the report and the directive are",
-                "9. Quản trị viên tra cứu tình trạng của báo cáo và văn bản chỉ đạo",
+                localize("9. An administrator asks where the report and the directive are"),
             )
             show_status(terminal)
             reporter.print_heading(
-                "10. The auditor exports everything as one file, and verifies it",
-                "10. Người kiểm tra xuất toàn bộ nhật ký thành một tệp và xác minh tệp đó",
+                localize("10. The auditor exports everything as one file, and verifies it"),
             )
             export_audit_file(terminal)
     return reporter.wrong

@@ -11,6 +11,7 @@ from adapters.tools.demo.installation import DemoAxis
 from adapters.tools.demo.sending import RESPONSE_TIMEOUT_S, DemoOffices
 from adapters.tools.demo.steps import DemoReporter
 from adapters.tools.documents import build_document_envelope
+from axis.bilingual import localize
 from axis.envelope.writer import encode_package
 from axis.services.attachments.inspection.reports import list_attachment_reports
 from axis.trust.attachments import PENDING_STATUS, AttachmentReport
@@ -22,25 +23,26 @@ from axis.trust.pki import KeyKind, issue_certificate
 async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: DemoReporter) -> None:
     """Send a signed PDF and an altered copy, and check the signature report of each."""
     teller.print_heading(
-        "6. A commune receives a digitally signed PDF decision, and a copy that was saved again",
-        "6. Một xã nhận quyết định dạng PDF đã ký số và một bản sao bị lưu lại sau khi ký",
+        localize(
+            "6. A commune receives a digitally signed PDF decision, and a copy that was saved again"
+        ),
     )
     intact, destroyed = await asyncio.to_thread(_sign_decision, axis)
     system = get_office_system(COMMUNES[0])
-    for number, pdf, expected, en, vi in (
+    for number, pdf, expected, claim in (
         (
             4440,
             intact,
             "valid",
-            "the axis reports the original's signature and office seal as valid",
-            "Trục xác nhận chữ ký số của người ký và của cơ quan trên bản gốc đều hợp lệ",
+            localize("the axis reports the original's signature and office seal as valid"),
         ),
         (
             4441,
             destroyed,
             "invalid",
-            "the axis reports the copy as invalid, because saving it again broke its signatures",
-            "Trục báo bản sao không hợp lệ vì việc lưu lại tệp đã làm mất hiệu lực các chữ ký số",
+            localize(
+                "the axis reports the copy as invalid, because saving it again broke its signatures"
+            ),
         ),
     ):
         envelope = build_document_envelope(
@@ -51,7 +53,7 @@ async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: De
         )
         await offices.receive(system.system_id, system.receives_by, 1)
         report = await _wait_for_report(axis, package.id)
-        teller.check(report.status == expected, en, vi)
+        teller.check(report.status == expected, claim)
 
 
 def _sign_decision(axis: DemoAxis) -> tuple[bytes, bytes]:

@@ -21,6 +21,7 @@ from adapters.tools.demo.sample_packages import (
     SamplePackageBuilder,
 )
 from adapters.tools.demo.sending import DemoOffices
+from axis.bilingual import BilingualText, localize
 from axis.delivery.model.values import Package
 from axis.envelope.values import DocumentEnvelope, StatusCode
 from axis.errors import Lang
@@ -37,17 +38,17 @@ class DemoReporter:
     echo: Callable[[str], None]
     wrong: list[str] = field(default_factory=list)
 
-    def print_heading(self, en: str, vi: str) -> None:
+    def print_heading(self, title: BilingualText) -> None:
         """Print the title of a step."""
-        self.echo(f"\n— {vi if self.lang == 'vi' else en}")
+        self.echo(f"\n— {title.in_language(self.lang)}")
 
     def print_note(self, text: str) -> None:
         """Print an indented line of detail."""
         self.echo(f"  {text}")
 
-    def check(self, right: bool, en: str, vi: str) -> None:
+    def check(self, right: bool, claim: BilingualText) -> None:
         """Print the result of a check and record any failure."""
-        text = vi if self.lang == "vi" else en
+        text = claim.in_language(self.lang)
         self.echo(f"  {'✓' if right else '✗'} {text}")
         if not right:
             self.wrong.append(text)
@@ -71,26 +72,28 @@ async def _send_directive(
 ) -> None:
     number = DIRECTIVE_CODE.sign
     teller.print_heading(
-        f"1. The Government Office sends urgent directive {number} to the other four offices",
-        f"1. Văn phòng Chính phủ gửi văn bản chỉ đạo khẩn số {number} đến bốn cơ quan còn lại",
+        localize(
+            "1. The Government Office sends urgent directive {number} to the other four offices",
+            number=number,
+        ),
     )
     signed = offices.sign(GOVERNMENT_OFFICE, sample.package)
     verdict = await offices.send(GOVERNMENT_OFFICE, signed)
     teller.check(
         verdict.accepted,
-        "the axis verified the sender's digital signature and accepted the package",
-        "Trục đã kiểm tra chữ ký số của nơi gửi và tiếp nhận gói tin",
+        localize("the axis verified the sender's digital signature and accepted the package"),
     )
     teller.check(
         await _is_delivered(offices, verdict, signed, DIRECTIVE_RECIPIENTS, teller),
-        "all four offices received exactly the bytes that the sender signed",
-        "cả bốn cơ quan đã nhận nguyên vẹn gói tin mà nơi gửi đã ký",
+        localize("all four offices received exactly the bytes that the sender signed"),
     )
     again = await offices.send(GOVERNMENT_OFFICE, signed)
     teller.check(
         again == verdict and not await _has_pending_deliveries(offices),
-        "the package was sent again, as after a network failure, and no office received it twice",
-        "gói tin được gửi lại như khi gặp sự cố mạng, không cơ quan nào nhận trùng",
+        localize(
+            "the package was sent again, as after a network failure, and no office received it "
+            "twice"
+        ),
     )
 
 
@@ -101,20 +104,18 @@ async def _send_statuses(
     teller: DemoReporter,
 ) -> None:
     teller.print_heading(
-        "2. The province reports its progress to the Government Office",
-        "2. Tỉnh phản hồi trạng thái xử lý cho Văn phòng Chính phủ",
+        localize("2. The province reports its progress to the Government Office"),
     )
-    for code, en, vi in (
-        (StatusCode.ARRIVED, "arrived", "Đã đến"),
-        (StatusCode.REGISTERED, "registered", "Đã vào sổ văn bản đến"),
+    for code, name in (
+        (StatusCode.ARRIVED, localize("arrived", context="demo")),
+        (StatusCode.REGISTERED, localize("registered", context="demo")),
     ):
-        status = samples.build_status(code, reporter=PROVINCE, about=about, text=vi)
+        status = samples.build_status(code, reporter=PROVINCE, about=about, text=name.vi)
         teller.check(
             await _exchange_package(
                 offices, PROVINCE, status.package, (GOVERNMENT_OFFICE,), teller
             ),
-            f'the Government Office received the status "{en}"',
-            f'Văn phòng Chính phủ đã nhận trạng thái "{vi}"',
+            localize('the Government Office received the status "{name}"', name=name),
         )
 
 
@@ -122,15 +123,16 @@ async def _send_report(
     offices: DemoOffices, samples: SamplePackageBuilder, teller: DemoReporter
 ) -> None:
     teller.print_heading(
-        f"3. Vạn An commune sends report {REPORT_CODE.sign} directly to the Government Office",
-        f"3. Xã Vạn An gửi báo cáo số {REPORT_CODE.sign} trực tiếp đến Văn phòng Chính phủ",
+        localize(
+            "3. Vạn An commune sends report {sign} directly to the Government Office",
+            sign=REPORT_CODE.sign,
+        ),
     )
     commune = COMMUNES[2]
     report = samples.build_report(commune, GOVERNMENT_OFFICE)
     teller.check(
         await _exchange_package(offices, commune, report.package, (GOVERNMENT_OFFICE,), teller),
-        "the Government Office received the report unchanged",
-        "Văn phòng Chính phủ đã nhận nguyên vẹn báo cáo",
+        localize("the Government Office received the report unchanged"),
     )
 
 
@@ -141,23 +143,20 @@ async def _send_recall(
     teller: DemoReporter,
 ) -> None:
     teller.print_heading(
-        "4. The Government Office recalls the directive",
-        "4. Văn phòng Chính phủ thu hồi văn bản chỉ đạo",
+        localize("4. The Government Office recalls the directive"),
     )
     to = DIRECTIVE_RECIPIENTS
     recall = samples.build_recall(GOVERNMENT_OFFICE, to)
     teller.check(
         await _exchange_package(offices, GOVERNMENT_OFFICE, recall.package, to, teller),
-        "all four offices received the recall request",
-        "cả bốn cơ quan đã nhận yêu cầu thu hồi",
+        localize("all four offices received the recall request"),
     )
     status = samples.build_status(
         StatusCode.CHANGE_AGREED, reporter=PROVINCE, about=about, text="Đồng ý thu hồi văn bản"
     )
     teller.check(
         await _exchange_package(offices, PROVINCE, status.package, (GOVERNMENT_OFFICE,), teller),
-        "the province agreed, and the Government Office received its answer",
-        "tỉnh đồng ý thu hồi và Văn phòng Chính phủ đã nhận phản hồi",
+        localize("the province agreed, and the Government Office received its answer"),
     )
 
 
@@ -165,8 +164,7 @@ async def _send_malformed_packages(
     offices: DemoOffices, directive: SamplePackage, teller: DemoReporter
 ) -> None:
     teller.print_heading(
-        "5. Three invalid packages are sent, and the sender is told why each is refused",
-        "5. Ba gói tin không hợp lệ được gửi đi, nơi gửi được báo lý do từ chối từng gói",
+        localize("5. Three invalid packages are sent, and the sender is told why each is refused"),
     )
 
     def renumber(number: bytes) -> bytes:
@@ -180,27 +178,24 @@ async def _send_malformed_packages(
         f"OrganId>{COMMUNES[0]}<".encode(), b"OrganId>000.99.99.X99<"
     )
     altered = signed.replace("kết nối, liên thông".encode(), "ngắt kết nối, liên".encode(), 1)
-    for package, code, en, vi in (
-        (cut, "envelope.truncated", "half a package", "gói tin chỉ có một nửa"),
+    for package, code, name in (
+        (cut, "envelope.truncated", localize("half a package")),
         (
             offices.sign(GOVERNMENT_OFFICE, nobody),
             "recipient.unknown",
-            "a wrong office code",
-            "gói tin ghi sai mã cơ quan",
+            localize("a wrong office code"),
         ),
-        (altered, "signature.digest-mismatch", "an edited subject", "gói tin bị sửa trích yếu"),
+        (altered, "signature.digest-mismatch", localize("an edited subject")),
     ):
         refusal = (await offices.send(GOVERNMENT_OFFICE, package)).refusal
         reason = f": {refusal.summary(teller.lang)} ({refusal.code})" if refusal else ""
         teller.check(
             refusal is not None and refusal.code == code,
-            f"{en} is refused{reason}",
-            f"từ chối {vi}{reason}",
+            localize("{name} is refused{reason}", name=name, reason=reason),
         )
     teller.check(
         not await _has_pending_deliveries(offices),
-        "none of the three was delivered",
-        "cả ba gói tin đều không được chuyển phát",
+        localize("none of the three was delivered"),
     )
 
 

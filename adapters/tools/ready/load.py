@@ -15,7 +15,7 @@ from adapters.tools.demo.country import GOVERNMENT_OFFICE, PROVINCE
 from adapters.tools.demo.sending import DemoOffices
 from adapters.tools.documents import build_document_envelope
 from adapters.tools.ready.practice import PracticeAxis
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.delivery.model.values import Delivery
 from axis.envelope.writer import encode_package
 from axis.errors import Lang
@@ -29,13 +29,9 @@ _CONTENT: Final = b"0123456789abcdef" * 6250
 _MAX_CONCURRENCY: Final = 16  #: maximum number of documents that are sent concurrently
 _POLL_INTERVAL_S: Final = 0.5
 
-_SUMMARY_TEXT: Final = BilingualText(
-    en="load test: {documents} documents of 100 kB arrived in {arrival_s} s; {confirmed} were "
-    "confirmed ({per_second} per second); time to confirmation: p50 {p50_s} s, p99 {p99_s} "
-    "s",
-    vi="kiểm thử tải: {documents} văn bản dung lượng 100 kB đến trong {arrival_s} giây; đã "
-    "xác nhận {confirmed} văn bản ({per_second} văn bản/giây); thời gian chờ xác nhận: p50 "
-    "{p50_s} giây, p99 {p99_s} giây",
+_SUMMARY_TEXT: Final = localize(
+    "load test: {documents} documents of 100 kB arrived in {arrival_s} s; {confirmed} were "
+    "confirmed ({per_second} per second); time to confirmation: p50 {p50_s} s, p99 {p99_s} s"
 )
 
 

@@ -20,7 +20,7 @@ from adapters.tools.ready.recorder import (
     read_requests_since,
 )
 from adapters.tools.ready.stage import GOVERNMENT_SYSTEM, ScenarioContext, ScenarioFailure
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, localize
 from axis.delivery.model.values import Delivery, Package
 from axis.delivery.transport.states import DeliveryState
 from axis.services.packages.results import list_sent_verdicts, load_verdicts
@@ -188,34 +188,26 @@ def _has_unconfirmed_fetch(evidence: ScenarioEvidence) -> bool:
 KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="signed-anew",
-        does=BilingualText(
-            en="your system signed the same document again and resent it, so the recipients "
-            "received it twice",
-            vi="hệ thống của bạn đã ký lại và gửi lại cùng một văn bản nên nơi nhận nhận được "
-            "hai lần",
+        does=localize(
+            "your system signed the same document again and resent it, so the recipients received "
+            "it twice"
         ),
-        fix=BilingualText(
-            en="sign each package once and store the signed file; if the response is lost, "
-            "resend the same file",
-            vi="chỉ ký mỗi gói tin một lần và lưu tệp đã ký; nếu không nhận được phản hồi thì "
-            "gửi lại chính tệp đó",
+        fix=localize(
+            "sign each package once and store the signed file; if the response is lost, resend the "
+            "same file"
         ),
         explains=("", "not-sent-again"),
         is_made=_has_signed_twice,
     ),
     IntegrationMistake(
         code="by-document-id",
-        does=BilingualText(
-            en="your system identifies deliveries by DocumentId, but several deliveries can "
-            "have the same DocumentId",
-            vi="hệ thống của bạn phân biệt các lượt chuyển phát bằng DocumentId, trong khi "
-            "nhiều lượt chuyển phát có thể có cùng DocumentId",
+        does=localize(
+            "your system identifies deliveries by DocumentId, but several deliveries can have the "
+            "same DocumentId"
         ),
-        fix=BilingualText(
-            en="use the delivery ID to identify and respond to each delivery (HTTP: "
-            "delivery_id, VXP: docId in the list)",
-            vi="dùng mã lượt chuyển phát để phân biệt và phản hồi từng lượt (HTTP: "
-            "delivery_id, VXP: docId trong danh sách)",
+        fix=localize(
+            "use the delivery ID to identify and respond to each delivery (HTTP: delivery_id, VXP: "
+            "docId in the list)"
         ),
         explains=("not-fetched", "not-confirmed", "not-reported"),
         is_made=lambda evidence: (
@@ -224,107 +216,75 @@ KNOWN_MISTAKES: Final = (
     ),
     IntegrationMistake(
         code="documents-only",
-        does=BilingualText(
-            en="your system polls for documents (edoc) but never for statuses",
-            vi="hệ thống của bạn chỉ truy vấn văn bản (edoc) mà không truy vấn trạng thái xử lý",
-        ),
-        fix=BilingualText(
-            en="call getReceivedEdocList twice in each polling cycle, once with messagetype "
-            "edoc and once with messagetype status",
-            vi="trong mỗi chu kỳ truy vấn, gọi getReceivedEdocList hai lần, một lần với "
-            "messagetype là edoc và một lần với messagetype là status",
+        does=localize("your system polls for documents (edoc) but never for statuses"),
+        fix=localize(
+            "call getReceivedEdocList twice in each polling cycle, once with messagetype edoc and "
+            "once with messagetype status"
         ),
         explains=("not-fetched",),
         is_made=_has_ignored_statuses,
     ),
     IntegrationMistake(
         code="half-kept",
-        does=BilingualText(
-            en="your system treated a truncated response as a complete document and confirmed "
-            "the delivery",
-            vi="hệ thống của bạn đã xác nhận đã nhận trong khi văn bản chưa được tải về đầy đủ",
+        does=localize(
+            "your system treated a truncated response as a complete document and confirmed the "
+            "delivery"
         ),
-        fix=BilingualText(
-            en="compare the length or SHA-256 hash with the announced value before you store "
-            "and confirm the package",
-            vi="đối chiếu độ dài hoặc mã băm SHA-256 với giá trị do Trục thông báo trước khi "
-            "lưu gói tin và xác nhận đã nhận",
+        fix=localize(
+            "compare the length or SHA-256 hash with the announced value before you store and "
+            "confirm the package"
         ),
         explains=("not-whole",),
         is_made=_has_confirmed_partial_body,
     ),
     IntegrationMistake(
         code="given-up",
-        does=BilingualText(
-            en="your system abandoned a delivery after a temporary error",
-            vi="hệ thống của bạn không thử lại lượt chuyển phát sau khi gặp lỗi tạm thời",
-        ),
-        fix=BilingualText(
-            en="after HTTP 429, HTTP 503, ErrorCode 20 or a dropped connection, wait and "
-            "fetch the same delivery again",
-            vi="khi gặp HTTP 429, HTTP 503, ErrorCode 20 hoặc mất kết nối, hãy chờ một lúc "
-            "rồi tải lại gói tin của lượt chuyển phát đó",
+        does=localize("your system abandoned a delivery after a temporary error"),
+        fix=localize(
+            "after HTTP 429, HTTP 503, ErrorCode 20 or a dropped connection, wait and fetch the "
+            "same delivery again"
         ),
         explains=("not-fetched", "not-whole", "not-confirmed"),
         is_made=_has_abandoned_fetch,
     ),
     IntegrationMistake(
         code="confirmed-first",
-        does=BilingualText(
-            en="your system confirms deliveries before it has fetched and stored them",
-            vi="hệ thống của bạn xác nhận đã nhận trước khi tải về và lưu gói tin",
-        ),
-        fix=BilingualText(
-            en="fetch the package and store it durably before you confirm it, because a "
-            "confirmed delivery is not offered again",
-            vi="tải gói tin về và lưu trữ an toàn rồi mới xác nhận đã nhận, vì Trục không "
-            "chuyển phát lại gói tin đã được xác nhận",
+        does=localize("your system confirms deliveries before it has fetched and stored them"),
+        fix=localize(
+            "fetch the package and store it durably before you confirm it, because a confirmed "
+            "delivery is not offered again"
         ),
         explains=("", "not-fetched", "not-confirmed", "not-reported"),
         is_made=_has_confirmed_before_fetch,
     ),
     IntegrationMistake(
         code="never-confirmed",
-        does=BilingualText(
-            en="your system fetches documents but never confirms them",
-            vi="hệ thống của bạn tải văn bản về nhưng không xác nhận đã nhận",
-        ),
-        fix=BilingualText(
-            en="confirm each delivery after storing it (HTTP: POST /v1/deliveries/ID/confirm, "
-            "VXP: updateStatus with done)",
-            vi="xác nhận từng lượt chuyển phát sau khi lưu gói tin (HTTP: POST "
-            "/v1/deliveries/ID/confirm, VXP: updateStatus với giá trị done)",
+        does=localize("your system fetches documents but never confirms them"),
+        fix=localize(
+            "confirm each delivery after storing it (HTTP: POST /v1/deliveries/ID/confirm, VXP: "
+            "updateStatus with done)"
         ),
         explains=("not-confirmed",),
         is_made=lambda evidence: _has_unconfirmed_fetch(evidence) and not evidence.has_confirmed,
     ),
     IntegrationMistake(
         code="not-processed",
-        does=BilingualText(
-            en="your system receives other documents correctly but fails in this scenario: {title}",
-            vi="hệ thống của bạn nhận được các văn bản khác nhưng gặp lỗi ở kịch bản này: {title}",
+        does=localize(
+            "your system receives other documents correctly but fails in this scenario: {title}"
         ),
-        fix=BilingualText(
-            en="check your system's log for an error that occurred after the download; the "
-            "document itself is valid",
-            vi="tìm lỗi phát sinh sau khi tải văn bản về trong nhật ký của hệ thống; bản thân "
-            "văn bản là hợp lệ",
+        fix=localize(
+            "check your system's log for an error that occurred after the download; the document "
+            "itself is valid"
         ),
         explains=("not-confirmed", "delivery-refused"),
         is_made=lambda evidence: _has_unconfirmed_fetch(evidence) and evidence.has_confirmed,
     ),
     IntegrationMistake(
         code="request-ignored",
-        does=BilingualText(
-            en="your system treats recalls, updates and replacements as ordinary documents",
-            vi="hệ thống của bạn xử lý yêu cầu thu hồi, cập nhật, thay thế như văn bản thông "
-            "thường",
-        ),
-        fix=BilingualText(
-            en="read BussinessDocType (HTTP: `business_type` in the mailbox), let the clerk "
-            "decide on the request, and send status 15 or 16",
-            vi="đọc trường BussinessDocType (HTTP: `business_type` trong hộp thư), chuyển yêu "
-            "cầu cho văn thư quyết định, rồi gửi trạng thái 15 hoặc 16",
+        does=localize("your system treats recalls, updates and replacements as ordinary documents"),
+        fix=localize(
+            "read BussinessDocType (HTTP: `business_type` in the mailbox), let the clerk decide on "
+            "the request, and send status 15 or 16"
         ),
         explains=("not-answered",),
         is_made=lambda _: True,

@@ -13,7 +13,7 @@ from adapters.tools.ready.practice import PracticeAxis
 from adapters.tools.ready.run import VendorScenarioResult
 from adapters.tools.ready.stage import ScenarioFailure
 from axis import __version__
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.errors import Lang
 from axis.formats.bounded import read_file
 from axis.formats.sanitizing import to_single_line
@@ -25,15 +25,13 @@ _SIGNER_NAME: Final = "axis-ready"
 _MAX_RESPONSE_CHARS: Final = 400  #: characters of a response that are shown
 _UNICODE_ESCAPE: Final = re.compile(r"\\u([0-9a-f]{4})")
 
-_PASSED_LABEL: Final = BilingualText(en="passed", vi="đạt")
-_FAILED_LABEL: Final = BilingualText(en="FAILED", vi="CHƯA ĐẠT")
-_SKIPPED_LABEL: Final = BilingualText(en="not run", vi="chưa chạy")
-_REQUEST_LABEL: Final = BilingualText(en="request", vi="yêu cầu")
-_RESPONSE_LABEL: Final = BilingualText(en="response", vi="phản hồi")
-_FIX_LABEL: Final = BilingualText(en="fix", vi="cách khắc phục")
-_SUMMARY_TEXT: Final = BilingualText(
-    en="{passed} of {all} scenarios passed", vi="đạt {passed} trên tổng số {all} kịch bản"
-)
+_PASSED_LABEL: Final = localize("passed")
+_FAILED_LABEL: Final = localize("FAILED")
+_SKIPPED_LABEL: Final = localize("not run")
+_REQUEST_LABEL: Final = localize("request")
+_RESPONSE_LABEL: Final = localize("response")
+_FIX_LABEL: Final = localize("fix")
+_SUMMARY_TEXT: Final = localize("{passed} of {all} scenarios passed")
 
 
 def format_result_lines(result: VendorScenarioResult, lang: Lang) -> Iterator[str]:

@@ -18,6 +18,7 @@ from adapters.tools.demo.evidence import show_history, verify_ledger
 from adapters.tools.demo.sample_packages import SamplePackageBuilder
 from adapters.tools.demo.steps import DemoReporter
 from adapters.tools.proxy import FaultInjectingProxy
+from axis.bilingual import localize, untranslated
 from axis.errors import Lang
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 
@@ -39,15 +40,14 @@ def run_two_axes_demo(
     home.mkdir(parents=True)
     reporter = DemoReporter(lang, echo)
     reporter.print_heading(
-        "Starting RabbitMQ with one virtual host for each installation",
-        "Khởi động RabbitMQ, mỗi Trục dùng một máy chủ ảo (virtual host) riêng",
+        localize("Starting RabbitMQ with one virtual host for each installation"),
     )
     with PrivateRabbitMQ(home / "rabbitmq", disposable=True) as broker:
         reporter.print_heading(
-            "Setting up a national axis for the Government Office and a provincial axis "
-            "for a province and its communes",
-            "Thiết lập Trục quốc gia phục vụ Văn phòng Chính phủ và Trục cấp tỉnh phục vụ "
-            "một tỉnh cùng các xã trực thuộc",
+            localize(
+                "Setting up a national axis for the Government Office and a provincial axis for a "
+                "province and its communes"
+            ),
         )
         nation = PeeredDemoAxis(
             home / "truc-quoc-gia",
@@ -84,19 +84,19 @@ def run_two_axes_demo(
                     _run_steps(nation, province, onward, back, sample_packages, reporter)
                 )
             except TimeoutError:
-                reporter.check(
-                    False, "timed out waiting for the next step", "hết thời gian chờ bước tiếp theo"
-                )
+                reporter.check(False, localize("timed out waiting for the next step"))
             reporter.print_heading(
-                "8. Verifying every entry and hash in both ledgers against the signed root hashes",
-                "8. Đối chiếu từng bản ghi và mã băm của cả hai sổ cái với mã băm gốc đã ký",
+                localize(
+                    "8. Verifying every entry and hash in both ledgers against the signed root "
+                    "hashes"
+                ),
             )
             for side in sides:
                 verify_ledger(side, reporter)
             for name in names:
                 for side in sides:
                     command = f"{side.system_id}: axis trace {name}"
-                    reporter.print_heading(command, command)
+                    reporter.print_heading(untranslated(command))
                     show_history(side, name, reporter)
         finally:
             for side in sides:

@@ -15,6 +15,7 @@ from adapters.tools.demo.country import COMMUNES, GOVERNMENT_OFFICE, PROVINCE
 from adapters.tools.demo.sample_packages import SamplePackage, SamplePackageBuilder
 from adapters.tools.demo.steps import DemoReporter
 from adapters.tools.proxy import FaultInjectingProxy, ProxyMode
+from axis.bilingual import localize
 from axis.envelope.values import DocumentEnvelope, DocumentNumber, StatusCode, StatusEnvelope
 from axis.ledger.events import LedgerEvent
 
@@ -69,8 +70,10 @@ class TwoAxesDemo:
 
     async def _use_vxp_link(self) -> None:
         self.teller.print_heading(
-            "7. The provincial axis connects as a VXP client, as it would to today's national axis",
-            "7. Trục cấp tỉnh kết nối bằng giao thức VXP, giống như với Trục quốc gia hiện nay",
+            localize(
+                "7. The provincial axis connects as a VXP client, as it would to today's national "
+                "axis"
+            ),
         )
         self.province.link_as_vxp_client(self.nation, own=COMMUNE, remote=GOVERNMENT_OFFICE)
         down, up = VXP_DOCUMENT_CODES
@@ -89,16 +92,15 @@ class TwoAxesDemo:
 
         self.teller.check(
             await wait_until(is_reported),
-            "the provincial ledger records the receipt as a report of the national axis",
-            "sổ cái của tỉnh ghi nhận việc đã nhận văn bản là theo thông báo của Trục quốc gia",
+            localize("the provincial ledger records the receipt as a report of the national axis"),
         )
 
     async def _send_directive(self) -> tuple[SentDemoDocument, Received]:
         self.teller.print_heading(
-            "1. The Government Office (on the national axis) sends a document to a "
-            "province and a commune (on the provincial axis)",
-            "1. Văn phòng Chính phủ (thuộc Trục quốc gia) gửi văn bản đến một tỉnh và một "
-            "xã (thuộc Trục cấp tỉnh)",
+            localize(
+                "1. The Government Office (on the national axis) sends a document to a province "
+                "and a commune (on the provincial axis)"
+            ),
         )
         sent = await self._send(
             GOVERNMENT_OFFICE, self.papers.build_directive(GOVERNMENT_OFFICE, (PROVINCE, COMMUNE))
@@ -108,9 +110,10 @@ class TwoAxesDemo:
 
     async def _send_statuses(self, directive: SentDemoDocument, received: Received) -> None:
         self.teller.print_heading(
-            "2. The commune reports that the document has arrived (01) and has been "
-            "registered (03)",
-            "2. Xã phản hồi trạng thái văn bản đã đến (01) và đã vào sổ (03)",
+            localize(
+                "2. The commune reports that the document has arrived (01) and has been registered "
+                "(03)"
+            ),
         )
         for code in (StatusCode.ARRIVED, StatusCode.REGISTERED):
             submission = await self.clients.get_client(COMMUNE).report(received, code)
@@ -119,10 +122,11 @@ class TwoAxesDemo:
                 status.delivery.sha256 == submission.sha256
                 and isinstance(status.envelope, StatusEnvelope)
                 and status.envelope.status_code is code,
-                f"status {code.value} came back over the return link, exactly as the "
-                "commune signed it",
-                f"trạng thái {code.value} đã được chuyển về qua kết nối chiều ngược lại, "
-                "nguyên vẹn như bản xã đã ký",
+                localize(
+                    "status {code} came back over the return link, exactly as the commune signed "
+                    "it",
+                    code=code.value,
+                ),
             )
 
         async def is_known() -> bool:
@@ -137,25 +141,25 @@ class TwoAxesDemo:
 
         self.teller.check(
             await wait_until(is_known),
-            "the national axis shows that both offices received the document and that the "
-            "commune registered it",
-            "Trục quốc gia ghi nhận cả hai cơ quan đã nhận văn bản và xã đã vào sổ",
+            localize(
+                "the national axis shows that both offices received the document and that the "
+                "commune registered it"
+            ),
         )
 
     async def _send_report(self) -> None:
         self.teller.print_heading(
-            "3. The commune sends a report to the Government Office",
-            "3. Xã gửi báo cáo lên Văn phòng Chính phủ",
+            localize("3. The commune sends a report to the Government Office"),
         )
         sent = await self._send(COMMUNE, self.papers.build_report(COMMUNE, GOVERNMENT_OFFICE))
         await self._receive_and_check(GOVERNMENT_OFFICE, sent)
 
     async def _interrupt_link(self) -> None:
         self.teller.print_heading(
-            "4. The link between the two installations fails during a transfer, and both "
-            "keep running",
-            "4. Hai Trục mất kết nối với nhau khi đang chuyển văn bản, cả hai vẫn tiếp tục "
-            "hoạt động",
+            localize(
+                "4. The link between the two installations fails during a transfer, and both keep "
+                "running"
+            ),
         )
         self.onward.mode = ProxyMode.LOSE_POST_RESPONSES
         first = await self._send(
@@ -169,8 +173,10 @@ class TwoAxesDemo:
         self.back.disconnect()
         self.teller.check(
             lost,
-            "the link was cut after the peer accepted the package, but before its response arrived",
-            "kết nối bị ngắt sau khi trục liên kết đã tiếp nhận gói tin nhưng chưa kịp phản hồi",
+            localize(
+                "the link was cut after the peer accepted the package, but before its response "
+                "arrived"
+            ),
         )
         second = await self._send(
             GOVERNMENT_OFFICE,
@@ -184,14 +190,13 @@ class TwoAxesDemo:
         sides = (self.nation, self.province)
         self.teller.check(
             await wait_until(lambda: all(side.is_link_down() for side in sides)),
-            "both installations report that the link is down (axis peer status) and keep "
-            "their pending deliveries",
-            "cả hai Trục đều báo mất kết nối (axis peer status) và lưu giữ các văn bản "
-            "đang chờ chuyển",
+            localize(
+                "both installations report that the link is down (axis peer status) and keep their "
+                "pending deliveries"
+            ),
         )
         self.teller.print_heading(
-            "5. The link is restored, and every document arrives exactly once",
-            "5. Kết nối được khôi phục, mỗi văn bản đến nơi nhận đúng một lần",
+            localize("5. The link is restored, and every document arrives exactly once"),
         )
         self.onward.reconnect()
         self.back.reconnect()
@@ -201,16 +206,15 @@ class TwoAxesDemo:
         twice = [key for key, count in Counter(self.clients.taken).items() if count > 1]
         self.teller.check(
             at_rest and not twice and not await self.clients.has_pending_deliveries(),
-            f"{len(self.clients.taken)} deliveries in total, with no duplicates and none "
-            "still in transit",
-            f"tổng cộng {len(self.clients.taken)} lượt chuyển phát, không có lượt nào trùng "
-            "lặp hoặc còn đang chuyển",
+            localize(
+                "{count} deliveries in total, with no duplicates and none still in transit",
+                count=len(self.clients.taken),
+            ),
         )
 
     async def _check_receipts(self, directive: SentDemoDocument, received: Received) -> None:
         self.teller.print_heading(
-            "6. The receipts from each ledger refer to entries in the other ledger",
-            "6. Biên nhận của mỗi sổ cái dẫn chiếu đến bản ghi trong sổ cái còn lại",
+            localize("6. The receipts from each ledger refer to entries in the other ledger"),
         )
         of_sender = await self.clients.wait_for_receipts(
             GOVERNMENT_OFFICE, directive.submission, directive.package
@@ -226,19 +230,21 @@ class TwoAxesDemo:
         self.teller.check(
             len(relayed) == 2
             and all(_get_cited_entry(receipt) == cited_here for receipt in relayed),
-            f"the national ledger refers to entry {cited_here}",
-            f"sổ cái của Trục quốc gia dẫn chiếu bản ghi {cited_here}",
+            localize("the national ledger refers to entry {cited_here}", cited_here=cited_here),
         )
         self.teller.check(
             _get_cited_entry(there) == cited_there,
-            f"the provincial ledger refers to entry {cited_there}",
-            f"sổ cái của Trục cấp tỉnh dẫn chiếu bản ghi {cited_there}",
+            localize(
+                "the provincial ledger refers to entry {cited_there}", cited_there=cited_there
+            ),
         )
         bodies = {receipt.verified.values.get("body") for receipt in (here, there)}
         self.teller.check(
             bodies == {f"sha256:{directive.digest}"},
-            f"both receipts cover the same package content ({directive.digest[:12]})",
-            f"hai biên nhận ứng với cùng một nội dung gói tin ({directive.digest[:12]})",
+            localize(
+                "both receipts cover the same package content ({digest})",
+                digest=directive.digest[:12],
+            ),
         )
 
     async def _send(self, office: str, sample: SamplePackage) -> SentDemoDocument:
@@ -248,8 +254,7 @@ class TwoAxesDemo:
         sign = sample.envelope.code.sign
         self.teller.check(
             submission.state == "accepted",
-            f"document {sign} was accepted by the sender's axis",
-            f"văn bản {sign} đã được Trục của nơi gửi tiếp nhận",
+            localize("document {sign} was accepted by the sender's axis", sign=sign),
         )
         return SentDemoDocument(package=package, sign=sign, submission=submission)
 
@@ -265,8 +270,11 @@ class TwoAxesDemo:
         shown = ", ".join(document.sign for document in sent)
         self.teller.check(
             found == wanted and bodies_same,
-            f"{title} received {shown} unchanged, and the sender's signature is valid",
-            f"{title} đã nhận {shown} nguyên vẹn, chữ ký số của nơi gửi hợp lệ",
+            localize(
+                "{title} received {shown} unchanged, and the sender's signature is valid",
+                title=title,
+                shown=shown,
+            ),
         )
         return received
 

@@ -72,7 +72,7 @@ def _print_instructions(
 ) -> None:
     home, commune = home.absolute(), registration.SAMPLE_COMMUNE
     titles = {
-        name: account.title_vi if lang == "vi" else account.title_en
+        name: account.title.in_language(lang)
         for name, account in (registration.ACCOUNTS | registration.PROVINCE_ACCOUNTS).items()
     }
     _print_section(

@@ -23,6 +23,7 @@ from adapters.tools.demo.showcase.country import (
     name_system,
 )
 from adapters.tools.demo.showcase.documents import SIGNER_NAME, DocumentWriter, SigningKey
+from axis.bilingual import BilingualText, localize
 from axis.directory.values import ReceiveMethod
 from axis.services.accounts.console_accounts import ConsoleAccountKind, add_account
 from axis.services.offices.changes import import_offices
@@ -53,31 +54,27 @@ class ShowcaseAccount:
     name: str
     kind: ConsoleAccountKind
     province: str | None = None
-    title_vi: str
-    title_en: str
+    title: BilingualText
 
 
 OPERATOR: Final = ShowcaseAccount(
     name="operator",
     kind=ConsoleAccountKind.OPERATOR,
-    title_vi="cán bộ vận hành Trục",
-    title_en="national operator",
+    title=localize("national operator"),
 )
 REGISTRAR: Final = ShowcaseAccount(
     name="registrar",
     kind=ConsoleAccountKind.REGISTRAR,
-    title_vi="cán bộ quản lý danh mục toàn quốc",
-    title_en="national registrar",
+    title=localize("national registrar"),
 )
 PROVINCIAL_REGISTRAR: Final = ShowcaseAccount(
     name="registrar-nghe-an",
     kind=ConsoleAccountKind.REGISTRAR,
     province=HOME_PROVINCE,
-    title_vi="cán bộ quản lý danh mục tỉnh Nghệ An",
-    title_en="registrar of Nghệ An province",
+    title=localize("registrar of Nghệ An province"),
 )
 AUDITOR: Final = ShowcaseAccount(
-    name="auditor", kind=ConsoleAccountKind.AUDITOR, title_vi="kiểm toán viên", title_en="auditor"
+    name="auditor", kind=ConsoleAccountKind.AUDITOR, title=localize("auditor")
 )
 ACCOUNTS: Final = {
     account.name: account for account in (OPERATOR, REGISTRAR, PROVINCIAL_REGISTRAR, AUDITOR)
@@ -86,8 +83,7 @@ ACCOUNTS: Final = {
 ADMINISTRATOR: Final = ShowcaseAccount(
     name="administrator",
     kind=ConsoleAccountKind.REGISTRAR,
-    title_vi="quản trị viên Trục tỉnh Hà Tĩnh",
-    title_en="administrator of Hà Tĩnh’s axis",
+    title=localize("administrator of Hà Tĩnh’s axis"),
 )
 #: The accounts of the province's own installation.
 PROVINCE_ACCOUNTS: Final = {ADMINISTRATOR.name: ADMINISTRATOR}

@@ -17,6 +17,7 @@ from adapters.tools.demo.evidence import show_history
 from adapters.tools.demo.steps import DemoReporter
 from adapters.tools.demo.types.installation import PORTAL, MessageTypesDemoAxis, get_current_time
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import localize
 from axis.errors import Lang
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.services.message_types.progress import list_open_messages, rank_offices
@@ -63,7 +64,7 @@ def run_message_types_demo(
     shutil.rmtree(home, ignore_errors=True)
     home.mkdir(parents=True)
     teller = DemoReporter(lang, echo)
-    teller.print_heading("Starting RabbitMQ and the axis", "Khởi động RabbitMQ và Trục")
+    teller.print_heading(localize("Starting RabbitMQ and the axis"))
     with ExitStack() as stack:
         if broker_url is None:
             broker = stack.enter_context(PrivateRabbitMQ(home / "rabbitmq", disposable=True))
@@ -75,8 +76,7 @@ def run_message_types_demo(
         day = choose_reporting_day(get_current_time())
         if (wait_s := (day.begin - get_current_time()).total_seconds()) > 0:
             teller.print_heading(
-                "Waiting for the next reporting period, which starts at 17:00",
-                "Chờ kỳ báo cáo tiếp theo bắt đầu lúc 17:00",
+                localize("Waiting for the next reporting period, which starts at 17:00"),
             )
             time.sleep(wait_s)
         with suppress(_ProgramFailedError):
@@ -107,14 +107,15 @@ class _MessageTypesDemo:
         self._request_report_and_task()
         self._check_daily_report()
         for key in ("H41-0003", TASK_CODE):
-            self._teller.print_heading(f"axis trace {key}", f"axis trace {key}")
+            self._teller.print_heading(localize("axis trace {key}", key=key))
             show_history(self._place, key, self._teller, stories=True)
 
     def _send_dossiers(self) -> None:
         self._teller.print_heading(
-            "1. An administrative procedure system sends the processing steps of its "
-            "dossiers, but omits one step",
-            "1. Hệ thống một cửa gửi các bước xử lý hồ sơ nhưng bỏ sót một bước",
+            localize(
+                "1. An administrative procedure system sends the processing steps of its dossiers, "
+                "but omits one step"
+            ),
         )
         for number, steps in DOSSIER_STEPS.items():
             for revision, (step, state) in enumerate(steps, 1):
@@ -123,19 +124,19 @@ class _MessageTypesDemo:
         sent = self._run_example("procedure_system", "send", code=1)
         self._teller.check(
             sent.count("accepted") == 6 and "order.revision-early" in sent,
-            "6 steps were accepted; revision 3 arrived before revision 2 and was refused "
-            "with an error that names the missing revision",
-            "đã tiếp nhận 6 bước; phiên bản 3 đến trước phiên bản 2 nên bị từ chối, thông "
-            "báo lỗi nêu rõ phiên bản còn thiếu",
+            localize(
+                "6 steps were accepted; revision 3 arrived before revision 2 and was refused with "
+                "an error that names the missing revision"
+            ),
         )
         self._check_open_messages({"waits-routed": 6, "order.revision-early": 1})
 
     def _synchronise_portal(self) -> None:
         self._teller.print_heading(
-            "2. The portal fetches its pending messages, and then the missing step and the "
-            "remaining steps are sent",
-            "2. Cổng dịch vụ công tải về các thông điệp đang chờ, sau đó bước còn thiếu và "
-            "các bước còn lại được gửi bổ sung",
+            localize(
+                "2. The portal fetches its pending messages, and then the missing step and the "
+                "remaining steps are sent"
+            ),
         )
         self._run_example("portal")
         self._check_open_messages({"order.revision-early": 1})
@@ -147,16 +148,17 @@ class _MessageTypesDemo:
         self._teller.check(
             [(dossier["number"], dossier["revision"]) for dossier in kept]
             == [(number, len(steps)) for number, steps in DOSSIER_STEPS.items()],
-            "the portal received the steps in order and has the latest step of every dossier",
-            "Cổng dịch vụ công đã nhận các bước đúng thứ tự và có bước xử lý mới nhất của "
-            "mọi hồ sơ",
+            localize(
+                "the portal received the steps in order and has the latest step of every dossier"
+            ),
         )
 
     def _request_report_and_task(self) -> None:
         self._teller.print_heading(
-            "3. The Government Office requests a report and assigns a task, and a province "
-            "responds",
-            "3. Văn phòng Chính phủ yêu cầu báo cáo và giao nhiệm vụ, tỉnh gửi phản hồi",
+            localize(
+                "3. The Government Office requests a report and assigns a task, and a province "
+                "responds"
+            ),
         )
         due = self._day.key
         to = ("--to", PROVINCE, "--to", PORTAL)
@@ -169,16 +171,14 @@ class _MessageTypesDemo:
         tables = list((self._place.home / "report_collector").glob("*.csv"))
         self._teller.check(
             [path.name for path in tables] == [f"TTHC-01_{PERIOD}_{PROVINCE}_ho-so.csv"],
-            "the report was received as a table of typed values",
-            "đã nhận báo cáo dưới dạng bảng số liệu có cấu trúc",
+            localize("the report was received as a table of typed values"),
         )
         self._check_ranking("report", f"TTHC-01/{PERIOD}", {PROVINCE: "in-time", PORTAL: "waits"})
         self._check_ranking("task", TASK_CODE, {PROVINCE: "in-time"}, documents=1)
 
     def _check_daily_report(self) -> None:
         self._teller.print_heading(
-            "4. The daily report shows totals by message type and the backlog at 17:00",
-            "4. Báo cáo ngày thống kê theo loại thông điệp và số còn tồn lúc 17:00",
+            localize("4. The daily report shows totals by message type and the backlog at 17:00"),
         )
         self._run_example("portal")
         report = close_daily_report(
@@ -202,14 +202,14 @@ class _MessageTypesDemo:
         }
         self._teller.check(
             statistics == EXPECTED_COUNTS and not any(day.refused for day in found.values()),
-            "the 17:00 report has correct totals for all four types and shows that all "
-            "messages were delivered",
-            "báo cáo lúc 17:00 có số liệu đúng cho cả bốn loại, mọi thông điệp đã được chuyển phát",
+            localize(
+                "the 17:00 report has correct totals for all four types and shows that all "
+                "messages were delivered"
+            ),
         )
         self._teller.check(
             found.get("report", DailyTally()).why == {UNANSWERED_CAUSE: 1},
-            "one report is shown as overdue because the request for it was not answered",
-            "một báo cáo được ghi nhận là quá hạn do cơ quan được yêu cầu chưa phản hồi",
+            localize("one report is shown as overdue because the request for it was not answered"),
         )
 
     def _check_open_messages(self, expected: Mapping[str, int]) -> None:
@@ -229,9 +229,10 @@ class _MessageTypesDemo:
             )
         self._teller.check(
             counts == expected,
-            f"the 17:00 backlog lists {sum(expected.values())} messages, each with a reason",
-            f"danh sách tồn lúc 17:00 có {sum(expected.values())} thông điệp, mỗi thông "
-            "điệp đều ghi rõ lý do",
+            localize(
+                "the 17:00 backlog lists {count} messages, each with a reason",
+                count=sum(expected.values()),
+            ),
         )
 
     def _check_ranking(
@@ -244,8 +245,12 @@ class _MessageTypesDemo:
         answering = sum(office.documents for _, office, _ in ranked)
         self._teller.check(
             statuses == expected and answering == documents,
-            f"the ranking for {name} {key} shows which offices have responded and which have not",
-            f"bảng xếp hạng của {name} {key} thể hiện các cơ quan đã phản hồi và chưa phản hồi",
+            localize(
+                "the ranking for {name} {key} shows which offices have responded and which have "
+                "not",
+                name=name,
+                key=key,
+            ),
         )
 
     def _write_dossier_step(self, number: str, revision: int, step: str, state: str) -> None:
@@ -279,8 +284,11 @@ class _MessageTypesDemo:
             self._teller.print_note(done.stderr[-2000:])
         self._teller.check(
             is_right,
-            f"{program} {' '.join(arguments[:1])} finished with the expected exit code",
-            f"{program} {' '.join(arguments[:1])} kết thúc với mã thoát đúng như dự kiến",
+            localize(
+                "{program} {argument} finished with the expected exit code",
+                program=program,
+                argument=" ".join(arguments[:1]),
+            ),
         )
         if not is_right:
             raise _ProgramFailedError

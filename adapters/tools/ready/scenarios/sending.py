@@ -13,7 +13,7 @@ from adapters.tools.ready.requirements import (
 )
 from adapters.tools.ready.scenario import VendorScenario
 from adapters.tools.ready.steps import fetch_vendor_document, require, send_statuses
-from axis.bilingual import BilingualText
+from axis.bilingual import localize
 from axis.envelope.values import BusinessType, StatusCode
 
 _REQUIRE_CONFIRMATION: Final = require(MUST_FETCH, MUST_CONFIRM)
@@ -21,39 +21,28 @@ _REQUIRE_CONFIRMATION: Final = require(MUST_FETCH, MUST_CONFIRM)
 SENDING_SCENARIOS: Final = (
     VendorScenario(
         name="sending",
-        title=BilingualText(en="your system sends a document", vi="hệ thống của bạn gửi văn bản"),
+        title=localize("your system sends a document"),
         steps=(require(MUST_SEND),),
-        hint=BilingualText(
-            en="From must name an office that your system serves, and the package must be "
-            "signed with that office's certificate",
-            vi="trường From phải ghi một cơ quan dùng hệ thống của bạn và gói tin phải được "
-            "ký bằng chứng thư số của cơ quan đó",
+        hint=localize(
+            "From must name an office that your system serves, and the package must be signed with "
+            "that office's certificate"
         ),
     ),
     VendorScenario(
         name="status-order",
-        title=BilingualText(
-            en="statuses for your document arrive out of order (03 before 01)",
-            vi="trạng thái xử lý của văn bản đi được phản hồi sai thứ tự (03 đến trước 01)",
-        ),
+        title=localize("statuses for your document arrive out of order (03 before 01)"),
         steps=(
             require(MUST_SEND),
             send_statuses(StatusCode.REGISTERED, StatusCode.ARRIVED),
             _REQUIRE_CONFIRMATION,
         ),
-        hint=BilingualText(
-            en="confirm the late status, but do not reset the document's status to 01",
-            vi="vẫn xác nhận gói tin trạng thái đến muộn nhưng không đưa văn bản trở về trạng "
-            "thái 01",
-        ),
+        hint=localize("confirm the late status, but do not reset the document's status to 01"),
     ),
     VendorScenario(
         name="recalling",
-        title=BilingualText(
-            en="your system recalls a document, and a late status arrives before the response "
-            "to the recall",
-            vi="hệ thống của bạn thu hồi văn bản và nhận được một trạng thái đến muộn trước "
-            "khi có phản hồi về việc thu hồi",
+        title=localize(
+            "your system recalls a document, and a late status arrives before the response to the "
+            "recall"
         ),
         steps=(
             require(MUST_SEND),
@@ -65,27 +54,19 @@ SENDING_SCENARIOS: Final = (
             ),
             _REQUIRE_CONFIRMATION,
         ),
-        hint=BilingualText(
-            en="continue to confirm statuses for a recalled document; only status 15 or 16 is "
-            "a response to the recall",
-            vi="vẫn xác nhận các gói tin trạng thái của văn bản đã thu hồi; chỉ trạng thái 15 "
-            "hoặc 16 mới là phản hồi cho yêu cầu thu hồi",
+        hint=localize(
+            "continue to confirm statuses for a recalled document; only status 15 or 16 is a "
+            "response to the recall"
         ),
     ),
     VendorScenario(
         name="refused",
-        title=BilingualText(
-            en="the recipient refuses your document (status 02)",
-            vi="nơi nhận từ chối văn bản của bạn (trạng thái 02)",
-        ),
+        title=localize("the recipient refuses your document (status 02)"),
         steps=(
             require(MUST_SEND_ANOTHER),
             send_statuses(StatusCode.REFUSED),
             _REQUIRE_CONFIRMATION,
         ),
-        hint=BilingualText(
-            en="show the reason given in Description to the user who sent the document",
-            vi="hiển thị lý do ghi trong trường Description cho người gửi văn bản",
-        ),
+        hint=localize("show the reason given in Description to the user who sent the document"),
     ),
 )

@@ -23,6 +23,7 @@ from adapters.tools.demo.questions import get_audit_folder
 from adapters.tools.demo.run import CHANNELS, run_demo
 from adapters.tools.demo.sample_packages import SamplePackageBuilder
 from adapters.tools.demo.steps import DemoReporter
+from axis.bilingual import BilingualText
 from axis.envelope.package import parse_package
 from axis.envelope.reader import iter_attachment_bytes
 from axis.envelope.tree import parse_tree
@@ -126,8 +127,8 @@ def test_two_axes_and_a_door_are_not_asked_for_at_once() -> None:
 def test_a_step_that_went_wrong_is_kept_and_told() -> None:
     lines: list[str] = []
     teller = DemoReporter("en", lines.append)
-    teller.check(True, "right", "đúng")
-    teller.check(False, "broken", "hỏng")
+    teller.check(True, BilingualText(en="right", vi="đúng"))
+    teller.check(False, BilingualText(en="broken", vi="hỏng"))
     assert teller.wrong == ["broken"]
     assert lines == ["  ✓ right", "  ✗ broken"]
 
