@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import click
 import jinja2
@@ -57,6 +57,11 @@ SPEAKERS: Final = frozenset({"translate", "print_message", "print_result"})
 
 #: In these folders, ``say`` gives a text in the language of a page.
 PAGE_FOLDERS: Final = ("adapters/agent/web/", "adapters/console/", "adapters/web/")
+
+_REFERENCES: Final = (
+    *(ast.Name, ast.Attribute, ast.Subscript, ast.Call),
+    *(jinja2.nodes.Name, jinja2.nodes.Getattr, jinja2.nodes.Getitem),
+)
 
 #: Functions that print a table; ``columns=`` are its headings.
 TABLES: Final = frozenset({"print_rows"})
@@ -132,6 +137,15 @@ BY_VARIABLE: Final = (
 Key = str | tuple[str, str]
 
 
+class LabelCall(NamedTuple):
+    """A call of ``localize`` or ``say``. Its text or context is None if it is not a literal."""
+
+    text: str | None
+    context: str | None
+    values: set[str]  #: the names of the values that fill the text
+    may_be_label: bool  #: it is a ``say`` whose argument has no text of its own
+
+
 @cache
 def said() -> dict[Key, str]:
     """Return every text of the command line with its places; a pair is singular and plural."""
@@ -194,27 +208,23 @@ def collect_texts() -> dict[tuple[Key, str], str]:
         for text, context in ((action.title, TITLE_CONTEXT), *sentences):
             if text:
                 found.setdefault((text, context), f"axis {words}")
+    labels = {}
     for path in committed("axis/*.py", "adapters/*.py", "adapters/*.html"):
         for key in list_labels(path):
-            found.setdefault(key, path.relative_to(CHECKOUT).as_posix())
-    return found
+            labels.setdefault(key, "/".join(path.parent.relative_to(CHECKOUT).parts[:3]))
+    # In alphabetical order, the contexts of a text are adjacent, and moved code changes little.
+    return found | {key: labels[key] for key in sorted(labels.keys() - found.keys())}
 
 
 def list_labels(path: Path) -> list[tuple[str, str]]:
     """Return the texts of a module or a template, with their contexts."""
-    return [
-        (text, context)
-        for text, context, _ in list_label_calls(path)
-        if text is not None and context is not None
-    ]
+    calls = list_label_calls(path)
+    return [(call.text, call.context) for call in calls if None not in (call.text, call.context)]
 
 
 @cache
-def list_label_calls(path: Path) -> list[tuple[str | None, str | None, set[str]]]:
-    """Return the text, the context and the names of the values of each ``localize`` and ``say``.
-
-    The text or the context is None if it is not a literal.
-    """
+def list_label_calls(path: Path) -> list[LabelCall]:
+    """Return the calls that look up a text in a module or a template."""
     source = path.read_text(encoding="utf-8")
     is_page = path.relative_to(CHECKOUT).as_posix().startswith(PAGE_FOLDERS)
     names = ("localize", "say") if is_page else ("localize",)
@@ -222,25 +232,29 @@ def list_label_calls(path: Path) -> list[tuple[str | None, str | None, set[str]]
         return []
     if path.suffix == ".html":
         calls = [
-            (call.args[0], {each.key: each.value for each in call.kwargs})
+            (call.node, call.args, {each.key: each.value for each in call.kwargs})
             for call in jinja2.Environment().parse(source).find_all(jinja2.nodes.Call)
-            if getattr(call.node, "name", "") in names
         ]
     else:
         calls = [
-            (call.args[0], {each.arg: each.value for each in call.keywords})
+            (call.func, call.args, {each.arg: each.value for each in call.keywords})
             for call in list_nodes(source)
             if isinstance(call, ast.Call)
-            and getattr(call.func, "id", getattr(call.func, "attr", "")) in names
         ]
     return [
-        (
-            _read_literal(text),
-            _read_literal(keywords["context"]) if "context" in keywords else "",
-            keywords.keys() - {"context"},
+        LabelCall(
+            text=_read_literal(arguments[0]) if len(arguments) == 1 else None,
+            context=_read_literal(keywords["context"]) if "context" in keywords else "",
+            values=keywords.keys() - {"context"},
+            may_be_label=name == "say" and isinstance(arguments[-1], _REFERENCES),
         )
-        for text, keywords in calls
+        for function, arguments, keywords in calls
+        if (name := _read_name(function)) in names
     ]
+
+
+def _read_name(node: object) -> str:
+    return getattr(node, "attr", "") or getattr(node, "id", "") or getattr(node, "name", "")
 
 
 def _read_literal(node: object) -> str | None:
@@ -353,7 +367,9 @@ def compile_catalogue(catalog: Catalog) -> dict[Path, bytes]:
     own, clicks = _create_catalogue(), _create_catalogue()
     for message in catalog:
         if message.id and not message.pluralizable:
-            own[message.id] = message
+            # Babel would sort by the text first, but a lookup needs the order of the whole keys.
+            key = f"{message.context}\x04{message.id}" if message.context else message.id
+            own.add(key, message.string, flags=message.flags)
         if not message.context and message.id in _list_click_texts():
             clicks[message.id] = message
     files = {}

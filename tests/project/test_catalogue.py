@@ -63,7 +63,7 @@ def test_a_text_gets_exactly_the_values_that_it_names():
     wrong = [
         text
         for path in committed("axis/*.py", "adapters/*.py", "adapters/*.html")
-        for text, _, values in catalogue.list_label_calls(path)
+        for text, _, values, _ in catalogue.list_label_calls(path)
         if text and values and values != {field[1] for field in Formatter().parse(text)} - {None}
     ]
     assert wrong == []

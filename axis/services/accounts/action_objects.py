@@ -12,11 +12,11 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.addresses import redact_values
-from axis.services.accounts.action_texts import MAX_VALUES
 from axis.store import action_objects
 from axis.store.administrators import AdminAction, ApprovalRequest, find_approval_request
 from axis.store.directory import load_directory_part
 from axis.store.engine import open_read_connection
+from axis.trust.actions.values import MAX_VALUES
 
 
 def add_objects(

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from axis.bilingual import BilingualText, localize, untranslated
 from axis.services.accounts.argument_labels import find_argument_label
 from axis.trust.actions import ACTIONS, get_action
+from axis.trust.actions.values import MAX_VALUES
 
 if TYPE_CHECKING:
     from axis.directory.snapshot import Directory
@@ -51,7 +52,6 @@ DEFAULTS: Final = ("form=csv", "limit=10000", "subject=*", "timeout_s=30.0", "ti
 _PLAIN_LIST: Final = re.compile(r"[\w./:@+*=…-]+(, ?[\w./:@+*=…-]+)*")
 _PLAIN_NAME: Final = re.compile(r"[\w /&–-]+")
 _OUTPUT_OPTIONS: Final = frozenset({"csv", "table", "no_pager"})
-MAX_VALUES: Final = 10
 _QUOTATION_MARK: Final = re.compile('["“-‟″‶〝-〟＂]')
 _Namer = Callable[[str], str]
 

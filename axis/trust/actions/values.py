@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from enum import Enum, StrEnum, auto
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+#: The maximum number of an argument's values that the sentence of an action names.
+MAX_VALUES: Final = 10
 
 
 class AdminRole(StrEnum):
