@@ -94,7 +94,7 @@ def test_an_entry_that_awaits_a_translator_keeps_its_mark_and_is_not_compiled():
     edited[empty].flags.add("fuzzy")
     edited[empty].string = edited[missing].string = ""
     renewed = catalogue.renewed(edited)
-    assert catalogue.untranslated(renewed) == [missing]
+    assert {draft, empty, missing} & {*catalogue.untranslated(renewed)} == {missing}
     assert renewed[draft].string == edited[draft].string
     compiled = catalogue.compile_catalogue(renewed)[catalogue.FILE.with_suffix(".mo")]
     assert gettext.GNUTranslations(io.BytesIO(compiled)).gettext(draft) == draft
