@@ -1,9 +1,7 @@
-"""Cache the canonical tags and the signature's position for packages with identical tags.
+"""Compute the canonical tags of a package, and find its signature among them.
 
-The packages of one sender mostly differ only in their texts. The second verifier needs the
-canonical form of the tags, the position of the signature, and the texts that belong to it. All of
-that depends only on the sequence of tags, so it is cached by the exact bytes of that sequence. A
-new sequence is processed tag by tag, which is five times as slow and gives the same result.
+The second verifier needs the canonical form of the tags, the position of the signature, and the
+texts that belong to it. All of that depends only on the sequence of tags.
 """
 
 from __future__ import annotations
@@ -30,8 +28,6 @@ _TRACKED_ELEMENTS: Final = frozenset(
         b"ContentTransferEncoded",
     )
 )
-_MAX_CACHED_PLANS: Final = 512  #: maximum number of cached sequences
-_MAX_PLAN_KEY_BYTES: Final = 32 * 1024  #: bytes above which a sequence is not cached
 
 TagSpan = tuple[int, int]  #: (first, last) tag, inclusive
 
@@ -56,26 +52,11 @@ class CanonicalizationPlan:
 
 
 def get_canonicalization_plan(tags: Sequence[bytes], shape: SignatureShape) -> CanonicalizationPlan:
-    """Return the cached canonicalisation plan for a sequence of XML tags.
+    """Return the canonicalization plan for a sequence of XML tags.
 
     Raises:
         LexicalError: the tags do not form a document.
     """
-    key = (shape, b"<".join(tags))
-    plan = _PLAN_CACHE.get(key)
-    if plan is None:
-        plan = _build_plan(tags, shape)
-        if len(key[1]) <= _MAX_PLAN_KEY_BYTES:
-            if len(_PLAN_CACHE) >= _MAX_CACHED_PLANS:
-                _PLAN_CACHE.clear()
-            _PLAN_CACHE[key] = plan
-    return plan
-
-
-_PLAN_CACHE: Final[dict[tuple[SignatureShape, bytes], CanonicalizationPlan]] = {}
-
-
-def _build_plan(tags: Sequence[bytes], shape: SignatureShape) -> CanonicalizationPlan:
     plan = CanonicalizationPlan()
     scope = get_root_scope()
     #: for each open element: its tag, the outer scope, and the spans that its end tag closes

@@ -30,12 +30,12 @@ from axis.errors import AxisError, ErrorLocation
 from axis.trust.algorithms import compute_digest, is_key_compatible, is_valid_signature
 from axis.trust.canonical import canonicalize_element, canonicalize_unsigned
 from axis.trust.certificates import Certificate, parse_der_certificate
-from axis.trust.forms import parse_signature_cached
 from axis.trust.profile import (
     ENVELOPE_TAG,
     QCVN_NAMESPACE,
     ParsedReference,
     ParsedSignature,
+    check_signature_profile,
     get_source_line,
 )
 from axis.trust.values import (
@@ -101,7 +101,7 @@ def verify_with_canonical_data(
         AxisError: one of the ``signature.…`` codes, ``certificate.unreadable`` or
             ``certificate.weak-key``; all of them have fault INPUT.
     """
-    claim = parse_signature_cached(root)
+    claim = check_signature_profile(root)
     certificate = parse_der_certificate(claim.certificate_der)
     signed_info = canonicalize_element(claim.signed_info)
     _verify_signature_value(claim, certificate, signed_info)

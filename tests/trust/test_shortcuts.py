@@ -1,4 +1,4 @@
-"""Caches and shortcuts give the same results as the full computation."""
+"""Shortcuts give the same results as the full computation."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import random
 from collections import Counter
 
 import pytest
-from lxml import etree
 
 from axis.envelope.base64 import decode_base64_chunks, decode_raw_base64
 from axis.envelope.errors import NotBase64Error
@@ -16,11 +15,6 @@ from axis.envelope.prescan import prescan_package
 from axis.envelope.skeleton import MIN_REPLACED_TEXT_BYTES, PackageSkeleton
 from axis.envelope.tree import parse_tree
 from axis.errors import AxisError
-from axis.trust import plan
-from axis.trust.forms import parse_signature_cached
-from axis.trust.lexical import LexicalError, tokenize_xml
-from axis.trust.plan import get_canonicalization_plan
-from axis.trust.profile import check_signature_profile
 from axis.trust.second_verifier import compare_verifiers, verify_independently
 from axis.trust.sign import sign_package
 from axis.trust.values import SignatureShape
@@ -96,23 +90,6 @@ def test_a_skeleton_is_verified_as_the_whole_package(office: Office, shape: Sign
     assert passed > 3
 
 
-def test_a_known_form_gives_the_claim_of_the_profile(office: Office, shape: SignatureShape) -> None:
-    def as_said(claim) -> tuple[object, ...]:
-        return (
-            *(claim.shape, claim.algorithm, claim.method, claim.value, claim.certificate_der),
-            *(claim.content, claim.attachments, claim.signature.sourceline),
-            *(claim.signed_info.tag, claim.envelope.tag),
-        )
-
-    for body in bodies(office, shape) * 2:
-        try:
-            root = etree.fromstring(body)
-        except etree.XMLSyntaxError:
-            continue
-        expected = outcome(lambda root=root: as_said(check_signature_profile(root)))
-        assert outcome(lambda root=root: as_said(parse_signature_cached(root))) == expected
-
-
 def test_comparing_forms_is_reading_again(office: Office, shape: SignatureShape) -> None:
     agreed = 0
     for body in bodies(office, shape):
@@ -154,32 +131,6 @@ def test_the_second_verifier_contradicts_a_wrong_first_verification(
     with pytest.raises(AxisError) as caught:
         compare_verifiers(skeleton, verified, replace(forms, **{part: wrong}))
     assert caught.value.code == "signature.verifiers-disagree"
-
-
-def test_a_remembered_plan_is_the_one_worked_out(office: Office, shape: SignatureShape) -> None:
-    for body in bodies(office, shape):
-        try:
-            tags = tokenize_xml(body).tags
-            fresh = plan._build_plan(tags, shape)
-        except LexicalError:
-            with pytest.raises(LexicalError):
-                get_canonicalization_plan(tokenize_xml(body).tags, shape)
-            continue
-        assert (
-            get_canonicalization_plan(tags, shape)
-            == fresh
-            == get_canonicalization_plan(list(tags), shape)
-        )
-
-
-def test_what_is_remembered_stays_little(office: Office) -> None:
-    for number in range(plan._MAX_CACHED_PLANS + 50):
-        get_canonicalization_plan([b"a%d" % number, b"/a%d" % number], SignatureShape.WHOLE)
-    assert len(plan._PLAN_CACHE) <= plan._MAX_CACHED_PLANS
-    long = [b"a", *(b"b%d/" % number for number in range(20_000)), b"/a"]
-    before = len(plan._PLAN_CACHE)
-    get_canonicalization_plan(long, SignatureShape.WHOLE)
-    assert len(plan._PLAN_CACHE) == before
 
 
 def test_plain_base64_is_decoded_as_any_other() -> None:
