@@ -10,15 +10,17 @@ import importlib
 import os
 import sys
 import warnings
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import cache
+from functools import cache, wraps
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 if TYPE_CHECKING:
     from importlib.abc import Loader
+
+_Target = TypeVar("_Target", bound=Callable[..., Any])
 
 #: The beginnings of our modules' names. Beside the client's wheel, ``adapters`` is a vendor's.
 _PREFIXES = {"axis."}
@@ -147,6 +149,42 @@ class MovedModuleFinder:
         """Restore the module's original ``__spec__`` after the import system replaced it."""
         if module.__spec__ is not None:
             module.__spec__ = module.__spec__.loader_state
+
+
+def keep_former_names(**renamed: str) -> Callable[[_Target], _Target]:
+    """Let a function or class accept the former names of its arguments, given as ``former="new"``.
+
+    A class also keeps them as attributes.
+    """
+
+    def rename(name: str) -> str:
+        if name in renamed:
+            message = f"{name} has been renamed to {renamed[name]}"
+            warnings.warn(message, DeprecationWarning, stacklevel=3)
+        return renamed.get(name, name)
+
+    def forward(former: str) -> property:
+        return property(
+            lambda self: getattr(self, rename(former)),
+            lambda self, value: setattr(self, rename(former), value),
+        )
+
+    def decorate(target: Any) -> Any:
+        if isinstance(target, type):
+            target.__init__ = decorate(target.__init__)  # type: ignore[misc]
+            for former in renamed:
+                setattr(target, former, forward(former))
+            return target
+
+        @wraps(target)
+        def call(*args: Any, **keywords: Any) -> Any:
+            for former in renamed.keys() & keywords.keys():
+                keywords[rename(former)] = keywords.pop(former)
+            return target(*args, **keywords)
+
+        return call
+
+    return decorate
 
 
 def alias_package(alias: str, name: str) -> None:

@@ -12,7 +12,6 @@ from weakref import WeakKeyDictionary
 from aio_pika.abc import AbstractIncomingMessage
 
 from axis.broker.compatibility import AnyChannel, adopt_channel
-from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.queues import QueueSubscription, read_queue_counts
 
 #: How often an idle consumer checks that it is still registered with RabbitMQ.
@@ -20,9 +19,6 @@ WATCH_INTERVAL_S = 5.0
 
 #: How often a message may be redelivered before it is processed alone.
 MAX_BATCHED_REDELIVERIES = 2
-
-#: How long (s) an acknowledgement may wait for those of later messages.
-MAX_ACK_DELAY_S = 0.1
 
 #: The locks that serialise changes to each channel's prefetch count.
 _prefetch_locks: WeakKeyDictionary[object, asyncio.Lock] = WeakKeyDictionary()
@@ -60,8 +56,6 @@ class BatchConsumer:
         #: possible poison messages, processed alone after all others
         self._suspects: deque[ConsumedMessage] = deque()
         self._postponed_tags: set[int] = set()  #: delivery tags of suspects not acknowledged yet
-        self._delayed_tags: list[int] = []  #: finished messages whose acknowledgement is not sent
-        self._flusher: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
         """Start consuming the queue."""
@@ -186,25 +180,23 @@ class BatchConsumer:
             await self._consume(self._prefetch)
         return message
 
-    async def acknowledge_one(self, taken: ConsumedMessage) -> None:
+    async def acknowledge_one(self, message: ConsumedMessage) -> None:
         """Acknowledge a single message.
 
         Messages may be acknowledged in any order.
         """
-        await self._unacknowledged.pop(taken.delivery_tag).ack()
+        await self._unacknowledged.pop(message.delivery_tag).ack()
 
     async def acknowledge(
         self,
         batch: Sequence[ConsumedMessage],
         *,
         failed: Iterable[ConsumedMessage] = (),
-        may_wait: bool = False,
     ) -> None:
         """Acknowledge a batch and requeue its ``failed`` messages.
 
         RabbitMQ counts each requeue as a failed delivery. Batches must be acknowledged in the order
-        in which they were yielded. With ``may_wait``, the acknowledgement is sent shortly, together
-        with later ones, because each costs RabbitMQ a disk sync. Call :meth:`flush` at the end.
+        in which they were yielded.
         """
         requeued = {message.delivery_tag for message in failed}
         for tag in sorted(requeued):
@@ -214,36 +206,17 @@ class BatchConsumer:
         if done and self._postponed_tags and min(self._postponed_tags) < done[-1]:
             for tag in done:  # multiple=True would acknowledge the postponed suspects too
                 await self._unacknowledged.pop(tag).ack()
-        elif may_wait and len(self._delayed_tags) + len(done) < self._current_prefetch // 2:
-            self._delayed_tags += done
-            self._flusher = self._flusher or asyncio.create_task(self._flush_later())
         elif done:
-            await self._acknowledge_with_delayed(done)
+            messages = [self._unacknowledged.pop(tag) for tag in done]
+            await messages[-1].ack(multiple=True)
 
-    async def _acknowledge_with_delayed(self, tags: Sequence[int]) -> None:
-        """Acknowledge these messages and the delayed ones with one frame."""
-        tags, self._delayed_tags = [*self._delayed_tags, *tags], []
-        messages = [self._unacknowledged.pop(tag) for tag in tags]
-        await messages[-1].ack(multiple=True)
-
-    async def flush(self) -> None:
-        """Send the delayed acknowledgements. If that fails, their messages are redelivered."""
-        if self._delayed_tags:
-            with suppress(*CONNECTION_ERRORS):
-                await self._acknowledge_with_delayed(())
-
-    async def _flush_later(self) -> None:
-        await asyncio.sleep(MAX_ACK_DELAY_S)
-        self._flusher = None
-        await self.flush()
-
-    async def park(self, taken: ConsumedMessage) -> None:
+    async def park(self, message: ConsumedMessage) -> None:
         """Move a message to the parking (dead-letter) queue.
 
         The message is not retried automatically.
         """
-        self._postponed_tags.discard(taken.delivery_tag)
-        await self._unacknowledged.pop(taken.delivery_tag).reject(requeue=False)
+        self._postponed_tags.discard(message.delivery_tag)
+        await self._unacknowledged.pop(message.delivery_tag).reject(requeue=False)
 
     async def _get_next_message(
         self, timeout_s: float | None, stop: asyncio.Event

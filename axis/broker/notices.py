@@ -42,7 +42,7 @@ class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_
     sent_at: datetime | None = None  #: for a download of a VXP link, when the other axis got it
     stored: bool = True  #: false if the body was over the size limit and not kept
     content: bytes | None = None  #: a small body, which the relay must store
-    checksum: bytes | None = None  #: of a stored body; see :mod:`axis.trust.inspection.files`
+    checksum: bytes | None = None  #: unused; sent by version 1.2.0
     reads_batches: bool = False  #: ``reply_to`` understands a :class:`VerdictBatchNotice`
     awaits_receipt: bool = False  #: the sender also waits for the notary's signature
 
@@ -88,11 +88,6 @@ class VerdictBatchNotice(msgspec.Struct, frozen=True, tag="verdicts", tag_field=
 Notice = IntakeNotice | DeliveryNotice | VerdictNotice | VerdictBatchNotice
 
 
-class _SizedNotice(msgspec.Struct):
-    size_bytes: int
-
-
-_size_decoder = msgspec.json.Decoder(prepare_struct_type(_SizedNotice))
 _encoder = msgspec.json.Encoder()
 _decoder: msgspec.json.Decoder[Notice] = msgspec.json.Decoder(prepare_struct_type(Notice))
 _result_decoder: msgspec.json.Decoder[VerdictResult | None] = msgspec.json.Decoder(
@@ -117,14 +112,6 @@ def parse_notice(body: bytes, *, queue: str) -> Notice:
         raise NoticeUnreadableError(queue=queue, reason=str(error)) from error
     except UnicodeDecodeError as error:
         raise NoticeUnreadableError(queue=queue, reason="the message is not valid UTF-8") from error
-
-
-def read_package_size(body: bytes) -> int:
-    """Return the package size in a notice without decoding the rest, or 0 if there is none."""
-    try:
-        return _size_decoder.decode(body).size_bytes
-    except (msgspec.MsgspecError, UnicodeDecodeError):
-        return 0
 
 
 def parse_delivery_notice(body: bytes, *, queue: str) -> DeliveryNotice:

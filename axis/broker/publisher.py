@@ -16,6 +16,7 @@ from typing import Any, Final
 from aio_pika import DeliveryMode, Message
 from aio_pika.abc import AbstractChannel
 
+from axis._moved import keep_former_names
 from axis.broker.bulk import find_publish_failure, publish_in_bulk
 from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import CONNECTION_ERRORS
@@ -30,6 +31,7 @@ _PublishResults = Sequence[PublishUnconfirmedError | None]
 _GatheredWindow = tuple[list[OutgoingMessage], asyncio.Task[_PublishResults]]
 
 
+@keep_former_names(telling="reply_channel")
 class NoticePublisher:
     """A publisher that sends notices to RabbitMQ over one channel.
 
@@ -42,7 +44,7 @@ class NoticePublisher:
         *,
         window: int,
         timeout_s: float,
-        telling: AnyChannel | None = None,
+        reply_channel: AnyChannel | None = None,
     ) -> None:
         """Create a publisher.
 
@@ -50,12 +52,12 @@ class NoticePublisher:
             channel: a channel with publisher confirms that is used for nothing else.
             window: number of notices that one caller publishes before it waits for their confirms.
             timeout_s: how long RabbitMQ has to confirm a window.
-            telling: a channel without publisher confirms, for :meth:`publish_unconfirmed`.
+            reply_channel: a channel without publisher confirms, for :meth:`publish_unconfirmed`.
         """
         self._channel = adopt_channel(channel)
         self._window = window
         self._timeout_s = timeout_s
-        self._unconfirmed_channel = None if telling is None else adopt_channel(telling)
+        self._unconfirmed_channel = None if reply_channel is None else adopt_channel(reply_channel)
         self._unconfirmed: set[asyncio.Task[None]] = set()
         self._gathering: dict[tuple[str, str], _GatheredWindow] = {}
 

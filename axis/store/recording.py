@@ -8,6 +8,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis._moved import keep_former_names
 from axis.delivery.model.document import Document
 from axis.delivery.model.values import Delivery, Package
 from axis.envelope.findings import ScreenedAttachment
@@ -56,22 +57,23 @@ class PackageRecords:
         return package.document_id or "", package.sender_office or ""
 
 
+@keep_former_names(judged_again="revalidated")
 def save_package_batch(
-    connection: sa.Connection, batch: Sequence[PackageRecords], *, judged_again: Collection[UUID]
+    connection: sa.Connection, batch: Sequence[PackageRecords], *, revalidated: Collection[UUID]
 ) -> None:
     """Save the records for a batch of packages in the caller's transaction.
 
     Args:
         connection: the transaction.
         batch: the records, excluding packages that were accepted before.
-        judged_again: packages that were refused before, whose verdict is replaced.
+        revalidated: packages that were refused before, whose verdict is replaced.
 
     Raises:
         sqlalchemy.exc.IntegrityError: another process recorded one of the packages meanwhile; the
             transaction must be rolled back.
     """
-    first = [records.package for records in batch if records.package.id not in judged_again]
-    again = [records.package for records in batch if records.package.id in judged_again]
+    first = [records.package for records in batch if records.package.id not in revalidated]
+    again = [records.package for records in batch if records.package.id in revalidated]
     deliveries = [delivery for records in batch for delivery in records.deliveries]
     entries = [entry for records in batch for entry in records.entries]
     attachments = build_attachment_rows(
@@ -79,6 +81,7 @@ def save_package_batch(
     )
     documents = build_document_rows([records.document for records in batch if records.document])
     if is_postgresql(connection):
+        # One statement for all tables gains over 10 % for one sender in ``axis bench http``.
         new = [
             build_package_rows(first),
             build_delivery_rows(deliveries),

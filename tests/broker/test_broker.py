@@ -153,37 +153,6 @@ async def test_concurrent_publishes_share_a_write_and_keep_their_own_results(amq
         assert bodies == [number for number in range(60) if number % 3]
 
 
-@pytest.mark.parametrize("seed", range(3))
-async def test_delayed_acknowledgements_cover_exactly_the_finished_messages(amqp_url, seed) -> None:
-    chance = random.Random(seed)
-    async with channels(amqp_url) as (publishing, consuming):
-        await publisher(publishing).publish_all(("", INTAKE_QUEUE, b"%d" % n) for n in range(40))
-        consumer, batches = await take(consuming, INTAKE_QUEUE, 40)
-        for taken in [taken for batch in batches for taken in batch][:30]:
-            if chance.random() < 0.1:
-                await consumer.flush()
-            await consumer.acknowledge([taken], may_wait=chance.random() < 0.7)
-        await consumer.flush()
-        await consuming.queue_declare(INTAKE_QUEUE, passive=True)  # the channel is still open
-        await consuming.close()
-        await until_depth(publishing, INTAKE_QUEUE, 10)
-        assert (await publishing.basic_get(INTAKE_QUEUE)).body == b"30"
-
-
-@pytest.mark.parametrize("prefetch", [1, 2, 10])
-async def test_delayed_acknowledgements_never_stall_the_consumer(amqp_url, prefetch) -> None:
-    async with channels(amqp_url) as (publishing, consuming), asyncio.timeout(120):
-        await publisher(publishing).publish_all([("", INTAKE_QUEUE, b"a")] * 25)
-        consumer = BatchConsumer(consuming, INTAKE_QUEUE, prefetch=prefetch)
-        await consumer.start()
-        batches = consumer.iter_batches(size=1, gather_s=0, stop=asyncio.Event())
-        for _ in range(25):
-            await consumer.acknowledge(await anext(batches), may_wait=True)
-        await batches.aclose()
-        while consumer._delayed_tags:  # the last ones are sent without another call
-            await asyncio.sleep(0.02)
-
-
 async def test_each_lane_of_a_system_has_its_own_queue(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, _):
         await declare_system_queues(publishing, ["h41"])
@@ -353,7 +322,7 @@ async def test_a_consumer_that_the_broker_dropped_is_noticed(amqp_url: str) -> N
 async def test_what_may_be_lost_is_told_without_confirms(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, consuming):
         telling = await open_channel(publishing.connection, confirms=False)
-        publisher = NoticePublisher(publishing, window=5, timeout_s=20, telling=telling)
+        publisher = NoticePublisher(publishing, window=5, timeout_s=20, reply_channel=telling)
         queue = (await consuming.queue_declare(exclusive=True)).queue or ""
         consumer = BatchConsumer(consuming, queue, prefetch=5)
         await consumer.start()

@@ -23,10 +23,17 @@ from axis import _moved
 from axis._moved import find_current_path, load_alias_table
 from axis.bilingual import BilingualText
 from axis.delivery.model import ids
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import parse_package, parse_package_in_steps, run_steps
 from axis.errors import AxisError
 from axis.services.reports.columns import ReportColumn
+from axis.trust.pki import init_authority, issue_certificate
+from axis.trust.sign import create_signer, sign_package
+from axis.trust.verify import verify_package_signature, verify_signature_in_steps
+from axis.workers.relay.batches import BatchOutcome
 from tests.project.surface import check_python_line, describe_all, read_snapshot
 from tests.support.paths import CHECKOUT
+from tests.support.signing import NOW, package
 
 ALIASES = load_alias_table()
 
@@ -177,6 +184,25 @@ def test_both_paths_give_the_same_class_in_either_order(first):
         "assert pickle.loads(pickle.dumps(old)) is new\n"
     )
     subprocess.run([sys.executable, "-c", code], cwd=CHECKOUT, check=True)
+
+
+def test_a_renamed_argument_or_field_keeps_its_former_name():
+    with pytest.warns(DeprecationWarning, match="^again has been renamed to postponed$"):
+        outcome = BatchOutcome(again=["first"])
+    assert outcome.again is outcome.postponed
+    outcome.aside = ["second"]
+    changed = dataclasses.replace(outcome, again=[])
+    assert (changed.postponed, changed.set_aside) == ([], ["second"])
+
+
+def test_the_generators_of_earlier_releases_give_the_same_results(tmp_path):
+    init_authority(tmp_path, now=NOW)
+    signer = create_signer(*issue_certificate(tmp_path, name="Cơ quan", now=NOW))
+    body = sign_package(package(), signer)
+    parsed = run_steps(parse_package_in_steps(body, PackageLimits()))
+    assert parsed.envelope == parse_package(body).envelope
+    signature, _ = run_steps(verify_signature_in_steps(parsed.tree))
+    assert signature == verify_package_signature(parsed.tree)
 
 
 def test_a_label_can_still_be_used_as_a_pair():

@@ -110,7 +110,7 @@ class World:
     ) -> list[UUID]:
         """Process packages in one batch, in this order."""
         reference = self.worker.reference.get_current()
-        inspections = self.worker.examiners.inspect_packages(packages, reference.types)
+        inspections = self.worker.inspectors.inspect_packages(packages, reference.types)
         judged = []
         for data, examined in zip(packages, inspections, strict=True):
             self.now += timedelta(seconds=1)

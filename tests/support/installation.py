@@ -99,7 +99,7 @@ class Installation:
                 grace=timedelta(days=self.settings.directory.grace_days),
                 moved_on=self.settings.peer.move_date,
             ),
-            examiners=self.examiners
+            inspectors=self.examiners
             or PackageInspectors(
                 processes=0,
                 limits=PackageLimits(package_bytes=self.settings.limits.package_bytes),
@@ -108,7 +108,7 @@ class Installation:
             ),
             sealer=self.sealer,
             clock=clock,
-            told=self.outcomes.append,
+            report_outcome=self.outcomes.append,
         )
 
     @asynccontextmanager

@@ -50,7 +50,7 @@ def _adapt_server() -> None:
     builtins.__import__ = _import
     # The relay of the fixtures inspects packages in its own process.
     sys.modules["axis.workers.relay.isolation"] = SimpleNamespace(
-        UNREAD_FILE_CODE="examine.unavailable", InspectionBudget=None, InspectionProcessPool=None
+        InspectionBudget=None, InspectionProcessPool=None
     )
     import_module("axis.store.lock").os = SimpleNamespace(**vars(os), O_CLOEXEC=os.O_NOINHERIT)
     disk = import_module("axis.store.bodies.disk")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import multiprocessing
-import sys
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field, fields
@@ -33,7 +32,7 @@ from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction
 from axis.workers.process import run_until_signal
 from axis.workers.relay.batches import BatchOutcome
-from axis.workers.relay.run import THREAD_SWITCH_INTERVAL_S, create_relay_worker
+from axis.workers.relay.run import create_relay_worker
 
 #: Give up when no worker has reported for this long.
 STALL_TIMEOUT_S: Final = 120.0
@@ -233,9 +232,8 @@ def _run_worker(settings: Settings, results: Queue[_BatchReport], number: int) -
             )
         )
 
-    sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)  # as in a production worker
-    worker = create_relay_worker(settings, told=told)
+    worker = create_relay_worker(settings, report_outcome=told)
     idle_cpu_s = time.process_time()
 
-    with worker.examiners:
+    with worker.inspectors:
         run_until_signal(worker.run)

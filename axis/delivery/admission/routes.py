@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
+from axis._moved import keep_former_names
 from axis.delivery.admission.context import AdmissionContext
 from axis.delivery.admission.national import keep_listed_routes
 from axis.delivery.admission.policy import SendingPolicy, enforce_policy
@@ -64,17 +65,17 @@ def route_package(
         vxp_links=reference.vxp_links,
     )
     if not context.is_from_peer:
-        routes = build_routes(envelope.addresses, way=router, groups=groups)
-        added = build_routes(envelope.added, way=router, groups=groups) if envelope.added else ()
+        routes = build_routes(envelope.addresses, router=router, groups=groups)
+        added = build_routes(envelope.added, router=router, groups=groups) if envelope.added else ()
         if not reference.vxp_links:
             return PackageRoutes(routes, added)
         removed = build_removed_routes(envelope, router, reference.policy)
         return PackageRoutes(routes, added, removed=removed)
     forwarded_to = context.forwarded_to
-    routes, added, unnamed = build_peer_routes(envelope, forwarded_to, way=router, groups=groups)
+    routes, added, unnamed = build_peer_routes(envelope, forwarded_to, router=router, groups=groups)
     unlisted: tuple[DeliveryRoute, ...] = ()
     if context.is_national:
-        named = build_known_routes(envelope.addresses, way=router, groups=groups)
+        named = build_known_routes(envelope.addresses, router=router, groups=groups)
         routes, added, unlisted = keep_listed_routes(
             named, added, forwarded_to, reference.directory, context.now
         )
@@ -131,8 +132,9 @@ class AddressRouter:
         )
 
 
+@keep_former_names(way="router")
 def build_routes(
-    addresses: Iterable[OrganId], *, way: AddressRouter, groups: OfficeGroups
+    addresses: Iterable[OrganId], *, router: AddressRouter, groups: OfficeGroups
 ) -> tuple[DeliveryRoute, ...]:
     """Return one route per addressed office, expanding groups to their current members.
 
@@ -141,32 +143,35 @@ def build_routes(
     """
     all_addresses = tuple(addresses)
     in_groups = {
-        address for address in all_addresses if is_group_address(way.directory, groups, address)
+        address for address in all_addresses if is_group_address(router.directory, groups, address)
     }
     direct = {
-        address: way.find_route(address) for address in all_addresses if address not in in_groups
+        address: router.find_route(address) for address in all_addresses if address not in in_groups
     }
     # An office may be addressed by a different code than the one that the group lists.
     offices = {route.office_id for route in direct.values() if route.served is None}
-    offices.add(way.sender_office)
+    offices.add(router.sender_office)
     routes: dict[str, DeliveryRoute] = {}
     for address in all_addresses:
         if address in direct:
             routes[address] = direct[address]
             continue
-        for office in expand_group(way.directory, groups, address, way.now):
+        for office in expand_group(router.directory, groups, address, router.now):
             if office.code not in routes and office.office_id not in offices:
-                routes[office.code] = replace(way.find_route(OrganId(office.code)), group=address)
+                routes[office.code] = replace(
+                    router.find_route(OrganId(office.code)), group=address
+                )
     if not routes:
         raise RecipientUnknownError(code=", ".join(all_addresses))
     return tuple(routes.values())
 
 
+@keep_former_names(way="router")
 def build_peer_routes(
     envelope: Envelope,
     forwarded_to: Sequence[str],
     *,
-    way: AddressRouter,
+    router: AddressRouter,
     groups: OfficeGroups,
 ) -> tuple[tuple[DeliveryRoute, ...], ...]:
     """Return the routes to local offices for a package that was forwarded by a peer.
@@ -179,11 +184,13 @@ def build_peer_routes(
         the routes to the addressees, to the receivers that an update adds, and to the other
         addresses in ``forwarded_to``.
     """
-    routes = _build_local_routes(envelope.addresses, way=way, groups=groups)
-    added = _build_local_routes(envelope.added, way=way, groups=groups)
+    routes = _build_local_routes(envelope.addresses, router=router, groups=groups)
+    added = _build_local_routes(envelope.added, router=router, groups=groups)
     named = {route.address for route in (*routes, *added)}
     others = [OrganId(code) for code in forwarded_to if code not in named]
-    unnamed = () if envelope.is_status else _build_local_routes(others, way=way, groups=NO_GROUPS)
+    unnamed = (
+        () if envelope.is_status else _build_local_routes(others, router=router, groups=NO_GROUPS)
+    )
     return routes, added, unnamed
 
 
@@ -194,34 +201,38 @@ def build_no_local_recipient_error(envelope: Envelope, system_id: str) -> AxisEr
 
 
 def _build_local_routes(
-    addresses: Iterable[OrganId], *, way: AddressRouter, groups: OfficeGroups
+    addresses: Iterable[OrganId], *, router: AddressRouter, groups: OfficeGroups
 ) -> tuple[DeliveryRoute, ...]:
     """Return the routes for local recipients, ignoring all other addresses."""
-    routes = build_known_routes(addresses, way=way, groups=groups)
+    routes = build_known_routes(addresses, router=router, groups=groups)
     return tuple(route for route in routes if not route.to_peer)
 
 
+@keep_former_names(way="router")
 def build_known_routes(
-    addresses: Iterable[OrganId], *, way: AddressRouter, groups: OfficeGroups
+    addresses: Iterable[OrganId], *, router: AddressRouter, groups: OfficeGroups
 ) -> tuple[DeliveryRoute, ...]:
     known: dict[str, DeliveryRoute] = {}
     for address in addresses:
         with suppress(*_UNKNOWN_ADDRESS_ERRORS):
-            known |= {r.address: r for r in build_routes([address], way=way, groups=groups)}
+            known |= {r.address: r for r in build_routes([address], router=router, groups=groups)}
     return tuple(known.values())
 
 
+@keep_former_names(way="router")
 def build_removed_routes(
-    envelope: Envelope, way: AddressRouter, policy: SendingPolicy
+    envelope: Envelope, router: AddressRouter, policy: SendingPolicy
 ) -> tuple[DeliveryRoute, ...]:
     """Return the permitted routes to the receivers that an update removes without naming them."""
     listed = envelope.business.receivers if isinstance(envelope, DocumentEnvelope) else ()
     staying, routes = {*envelope.addresses, *envelope.added}, []
     removed = [receiver.organ_id for receiver in listed if receiver.organ_id not in staying]
-    for route in build_known_routes(removed, way=way, groups=NO_GROUPS):
+    for route in build_known_routes(removed, router=router, groups=NO_GROUPS):
         with suppress(AxisError):
-            parties = way.sender_office, route.office_id
-            enforce_policy(policy, *parties, envelope.does, directory=way.directory, at=way.now)
+            parties = router.sender_office, route.office_id
+            enforce_policy(
+                policy, *parties, envelope.does, directory=router.directory, at=router.now
+            )
             routes.append(route)
     return tuple(routes)
 

@@ -129,7 +129,7 @@ class _BatchProgress:
     """The packages and deliveries that a batch transaction has recorded so far."""
 
     validated: Mapping[UUID, ValidatedPackage]
-    judged_again: Collection[UUID] = ()  #: packages that were refused before and sent again
+    revalidated: Collection[UUID] = ()  #: packages that were refused before and sent again
     saved: dict[UUID, VerdictResult] = field(default_factory=dict)
     deliveries: list[Delivery] = field(default_factory=list)
     changed: set[UUID] = field(default_factory=set)  #: deliveries that differ from their records
@@ -147,7 +147,7 @@ class _BatchProgress:
     ) -> datetime:
         """Save new packages and their effects on documents, and return the last time used."""
         if batch:
-            save_package_batch(connection, batch, judged_again=self.judged_again)
+            save_package_batch(connection, batch, revalidated=self.revalidated)
         suspect: list[UUID] = []
         for records in batch:
             self.saved[records.package.id] = (records.package, records.deliveries)
@@ -325,7 +325,7 @@ def _commit_once(
         connection, (validated[k] for k in validated if k in fresh)
     )
     new = [validated[key] for key in validated if key in fresh]
-    progress = _BatchProgress(validated, judged_again=revalidated.keys())
+    progress = _BatchProgress(validated, revalidated=revalidated.keys())
 
     accepted = {key for key, verdict in old.items() if verdict.accepted}
     resent = [

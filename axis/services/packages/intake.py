@@ -23,13 +23,10 @@ from axis.services.packages.peer_headers import NO_PEER_HEADERS, PeerHeaders
 from axis.services.packages.urgency import PriorityScanner
 from axis.store.bodies import BodyStore, StoredBody
 from axis.store.bodies.errors import BodyCorruptError
-from axis.trust.inspection.files import PackageChecksum
 
 #: Bodies up to this size, which include a typical signed PDF, are assembled in memory and stored
 #: in one call.
 MAX_BUFFERED_BYTES: Final = 2 * 1024 * 1024
-#: An inspection process reads larger bodies from their files, if the store has files.
-MAX_PIPED_BYTES: Final = 32 * 1024
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,12 +78,11 @@ async def submit_package(
     if backpressure is not None:
         await backpressure.check()
     # 1. Store the bytes and hash them meanwhile. A crash leaves a file that nothing refers to.
-    scanner, checksum = PriorityScanner(), PackageChecksum()
+    scanner = PriorityScanner()
 
     async def watch_chunks() -> AsyncIterator[bytes]:
         async for chunk in pieces:
             scanner.feed(chunk)
-            checksum.update(chunk)
             yield chunk
 
     async def admit_body(body: StoredBody) -> None:
@@ -114,7 +110,6 @@ async def submit_package(
         sent_at=peer.sent_at,
         stored=stored,
         content=content,
-        checksum=checksum.finish() if body.size_bytes > MAX_PIPED_BYTES else None,
         reads_batches=reads_batches,
         awaits_receipt=awaits_receipt,
     )

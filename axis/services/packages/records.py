@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import datetime
 from uuid import UUID
 
+from axis._moved import keep_former_names
 from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.admission.routes import describe_addressees, get_document_type
 from axis.delivery.events import PackageArrival
@@ -46,8 +47,9 @@ from axis.store.recording import PackageRecords
 from axis.store.refused_claims import Claim, ClaimKind
 
 
+@keep_former_names(judged="validated")
 def build_accepted_records(
-    judged: ValidatedPackage,
+    validated: ValidatedPackage,
     admission: AdmissionResult,
     sealer: EntrySealer,
     *,
@@ -59,7 +61,7 @@ def build_accepted_records(
     For a status, ``about`` is the delivery that it refers to, and the last ledger entry is the
     one for that delivery.
     """
-    notice, envelope = judged.notice, admission.envelope
+    notice, envelope = validated.notice, admission.envelope
     digest = bytes.fromhex(notice.digest)
     document_id = envelope.named
     acceptance = sealer.seal(
@@ -73,7 +75,7 @@ def build_accepted_records(
             document=document_id,
             weak=admission.weak,
             reason=NATIONAL_SENDER_CAUSE if admission.is_national and admission.weak else None,
-            facts=_build_acceptance_facts(judged, admission),
+            facts=_build_acceptance_facts(validated, admission),
             parts=(
                 *(attachment.sha256 for attachment in envelope.attachments),
                 *(part.sha256 for part in admission.parts),
@@ -85,15 +87,15 @@ def build_accepted_records(
     for position, route in enumerate(admission.routes):
         delivery_id = derive_delivery_id(notice.package_id, route.address)
         entry = _seal_consignment_entry(
-            route, delivery_id, judged, sealer, acceptance.entry_id, now
+            route, delivery_id, validated, sealer, acceptance.entry_id, now
         )
         entries.append(entry)
         deliveries.append(
             _build_delivery(
-                route, delivery_id, position, admission.lane, entry.entry_id, judged, now
+                route, delivery_id, position, admission.lane, entry.entry_id, validated, now
             )
         )
-    package = _build_accepted_package(judged, admission, document_id, about, now)
+    package = _build_accepted_package(validated, admission, document_id, about, now)
     if about is not None and envelope.is_status:
         entries.append(sealer.seal(build_status_entry(package, about, now)))
     return PackageRecords(
@@ -115,7 +117,7 @@ def build_accepted_records(
         ),
         attachments=admission.attachments,
         answers=list_answered_names(envelope),
-        message=_build_message_record(judged, admission),
+        message=_build_message_record(validated, admission),
         stories=frozenset(case for case in envelope.stories if len(case[1]) <= MAX_NAME_LENGTH),
     )
 
@@ -185,15 +187,16 @@ def _build_acceptance_facts(
     return facts or None
 
 
+@keep_former_names(judged="validated")
 def build_refused_records(
-    judged: ValidatedPackage, refusal: Refusal, sealer: EntrySealer, *, now: datetime
+    validated: ValidatedPackage, refusal: Refusal, sealer: EntrySealer, *, now: datetime
 ) -> PackageRecords:
     """Build the database records for a refused package, including any readable header fields.
 
     If the same bytes were refused before, a new ledger entry is written only if the reason differs.
     """
-    notice = judged.notice
-    envelope = judged.inspection.envelope if judged.inspection else None
+    notice = validated.notice
+    envelope = validated.inspection.envelope if validated.inspection else None
     priority = _get_priority(envelope) if envelope else None  # it may be why the package is refused
     document = envelope if isinstance(envelope, DocumentEnvelope) else None
     written = refusal.facts.get("document_id")
@@ -203,7 +206,7 @@ def build_refused_records(
             event=LedgerEvent.SUBMISSION_REJECTION,
             at=now,
             package_id=notice.package_id,
-            occurrence=notice.received_at.isoformat() if judged.refused_before else "",
+            occurrence=notice.received_at.isoformat() if validated.refused_before else "",
             body_sha256=bytes.fromhex(notice.digest),
             system=notice.system_id,
             document=document_id,
@@ -228,7 +231,7 @@ def build_refused_records(
         priority=priority if priority in range(len(PRIORITY_LABELS)) else None,
         issued_on=document.promulgation_info.promulgation_date.date if document else None,
     )
-    entries = () if refusal.code == judged.refused_before else (entry,)
+    entries = () if refusal.code == validated.refused_before else (entry,)
     claims = _list_claims(envelope)
     return PackageRecords(package=package, deliveries=(), entries=entries, claims=claims)
 

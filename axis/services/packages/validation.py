@@ -21,7 +21,7 @@ def validate_submission(
     run_isolated: Callable[..., PackageInspection | Refusal],
     find_uploads: Callable[[PackageInspection], UploadIndex],
     reference: ReferenceData,
-    now: datetime,
+    clock: Callable[[], datetime],
 ) -> ValidatedPackage:
     """Return the verdict on a package. Nothing is recorded, so a crash here leaves no trace of it.
 
@@ -39,7 +39,7 @@ def validate_submission(
     )
     if isinstance(inspection, Refusal):
         return ValidatedPackage(notice=notice, inspection=None, admission=None, refusal=inspection)
-    context = _build_context(notice, find_uploads(inspection), reference, now)
+    context = _build_context(notice, find_uploads(inspection), reference, clock())
     try:
         # 4. Check the signer: the certificate and the submitting system act for the sender.
         sender = signer.check_signer(inspection, context)
@@ -51,7 +51,7 @@ def validate_submission(
         return ValidatedPackage(
             notice=notice, inspection=inspection, admission=None, refusal=error.refusal
         )
-    return build_acceptance(notice, inspection, admission, reference, now)
+    return build_acceptance(notice, inspection, admission, reference, context.now)
 
 
 def validate_inspected_package(
@@ -67,7 +67,7 @@ def validate_inspected_package(
     ``inspected`` is None if the package was too large to be stored.
     """
     result = inspected or refuse_oversized_package(notice, reference)
-    return validate_submission(notice, lambda *_: result, lambda _: parts, reference, now)
+    return validate_submission(notice, lambda *_: result, lambda _: parts, reference, lambda: now)
 
 
 def refuse_oversized_package(notice: IntakeNotice, reference: ReferenceData) -> Refusal:

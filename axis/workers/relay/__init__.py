@@ -1,4 +1,4 @@
-"""The relay worker, which validates packages in batches, records them and notifies receivers.
+"""The relay worker, which validates and records submitted packages, and notifies their receivers.
 
-Each batch is inspected, recorded, published, acknowledged and answered, in this order.
+Start reading in :mod:`axis.workers.relay.pipeline`.
 """

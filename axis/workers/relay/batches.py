@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
+from axis._moved import keep_former_names
 from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import IntakeNotice
-from axis.services.packages.commit import RecordedBatch
 from axis.services.packages.verdicts import ValidatedPackage
 from axis.workers.relay.stages import StageTimer
 
@@ -17,64 +17,42 @@ from axis.workers.relay.stages import StageTimer
 MAX_TRANSACTION_DELIVERIES: Final = 2000
 
 
+@keep_former_names(taken="message")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SetAsidePackage:
-    """A package that was set aside because the server failed to process it.
+    """A package that was set aside because the axis failed to process it."""
 
-    The cause is an error code or an exception name.
-    """
-
-    taken: ConsumedMessage
+    message: ConsumedMessage
     notice: IntakeNotice
-    cause: str
+    cause: str  #: an error code or the name of an exception
 
 
+@keep_former_names(again="postponed", aside="set_aside")
 @dataclass(slots=True)
 class BatchOutcome:
     """The counts, retries, failures and timing of one batch processed by the relay."""
 
     accepted: int = 0
     refused: int = 0
-    again: list[ConsumedMessage] = field(default_factory=list)  #: to be retried later
-    aside: list[SetAsidePackage] = field(
-        default_factory=list
-    )  #: to be retried once the axis is fixed
-    parked: list[ConsumedMessage] = field(
-        default_factory=list
-    )  #: messages that are not intake notices
+    #: to be retried automatically, after an outage
+    postponed: list[ConsumedMessage] = field(default_factory=list)
+    #: to be retried once the axis is fixed
+    set_aside: list[SetAsidePackage] = field(default_factory=list)
+    #: messages that are not intake notices
+    parked: list[ConsumedMessage] = field(default_factory=list)
     began: float = 0.0  #: on the machine's monotonic clock, in seconds
     ended: float = 0.0
     stages: StageTimer = field(default_factory=StageTimer)
 
 
+@keep_former_names(batch="messages", judged="packages")
 @dataclass(slots=True, kw_only=True)
 class ValidatedBatch:
-    """A batch of validated packages.
+    """A batch of messages whose packages have been validated, but not recorded."""
 
-    A small batch may already have been recorded.
-    """
-
-    batch: list[ConsumedMessage]
-    judged: list[tuple[ConsumedMessage, ValidatedPackage]]
+    messages: list[ConsumedMessage]
+    packages: list[tuple[ConsumedMessage, ValidatedPackage]]  #: those that have a verdict
     outcome: BatchOutcome
-    committed: RecordedBatch | None = None  #: None: nothing durable has been written
-
-    def join(self, later: ValidatedBatch) -> None:
-        """Merge a later batch into this batch, so that both are recorded together."""
-        self.batch += later.batch
-        self.judged += later.judged
-        self.outcome.again += later.outcome.again
-        self.outcome.aside += later.outcome.aside
-        self.outcome.parked += later.outcome.parked
-        self.outcome.stages.add(later.outcome.stages.cpu_s)
-
-    @property
-    def is_one_part(self) -> bool:
-        """Whether the deliveries of the batch fit into one transaction."""
-        return (
-            sum(_count_deliveries(package) for _, package in self.judged)
-            <= MAX_TRANSACTION_DELIVERIES
-        )
 
     def split(self, most: int = MAX_TRANSACTION_DELIVERIES) -> Iterator[ValidatedBatch]:
         """Split the batch into parts that each fit into one transaction.
@@ -84,35 +62,37 @@ class ValidatedBatch:
         Args:
             most: maximum deliveries per part; a single package with more receivers is not split.
         """
-        validated = {message.delivery_tag: package for message, package in self.judged}
+        validated = {message.delivery_tag: package for message, package in self.packages}
         part: list[ConsumedMessage] = []
         count = 0
-        for message in self.batch:
+        for message in self.messages:
             more = _count_deliveries(validated.get(message.delivery_tag))
             if part and count + more > most:
                 yield self._extract_part(part)
                 part, count = [], 0
             part.append(message)
             count += more
-        if len(part) == len(self.batch):
+        if len(part) == len(self.messages):
             yield self
         else:
             yield self._extract_part(part)
 
-    def _extract_part(self, batch: list[ConsumedMessage]) -> ValidatedBatch:
-        tags = {message.delivery_tag for message in batch}
+    def _extract_part(self, messages: list[ConsumedMessage]) -> ValidatedBatch:
+        tags = {message.delivery_tag for message in messages}
         whole = self.outcome
         outcome = BatchOutcome(
-            again=[message for message in whole.again if message.delivery_tag in tags],
-            aside=[package for package in whole.aside if package.taken.delivery_tag in tags],
+            postponed=[message for message in whole.postponed if message.delivery_tag in tags],
+            set_aside=[
+                package for package in whole.set_aside if package.message.delivery_tag in tags
+            ],
             parked=[message for message in whole.parked if message.delivery_tag in tags],
             began=whole.began,
             stages=whole.stages,
         )
         whole.stages = StageTimer()  # the cost of validating all parts is reported once
         return ValidatedBatch(
-            batch=batch,
-            judged=[pair for pair in self.judged if pair[0].delivery_tag in tags],
+            messages=messages,
+            packages=[pair for pair in self.packages if pair[0].delivery_tag in tags],
             outcome=outcome,
         )
 

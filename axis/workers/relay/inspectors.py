@@ -7,16 +7,22 @@ circular to every commune or many large documents.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from types import TracebackType
-from typing import Self, TypeVar, cast
+from typing import Self, TypeVar
 
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
 from axis.errors import AxisError, Refusal
-from axis.trust.inspection.files import PackageFile
-from axis.trust.inspection.inspect import PackageInspection, inspect_packages
+from axis.trust.inspection.inspect import (
+    ALL_STEPS,
+    InspectionStep,
+    PackageInspection,
+    run_inspection,
+)
+from axis.trust.inspection.signature import InspectionOptions
 from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool
 
 log = logging.getLogger(__name__)
@@ -46,9 +52,9 @@ class PackageInspectors:
         budget: InspectionBudget | None = None,
         signxml: bool = False,
     ) -> None:
-        self._limits = limits
-        self._second_opinion = second_opinion
-        self._signxml = signxml
+        self._build_options = partial(
+            InspectionOptions, limits=limits, second_opinion=second_opinion, signxml=signxml
+        )
         self._pool: InspectionProcessPool | None = None
         self._threads: dict[bool, ThreadPoolExecutor] = {}
         if processes:
@@ -63,7 +69,7 @@ class PackageInspectors:
             # One extra thread reads the next bodies while all processes are busy.
             self._threads = {
                 urgent: ThreadPoolExecutor(processes + 1, thread_name_prefix=name)
-                for urgent, name in ((False, "examine"), (True, "examine-urgent"))
+                for urgent, name in ((False, "inspect"), (True, "inspect-urgent"))
             }
 
     def __enter__(self) -> Self:
@@ -77,33 +83,29 @@ class PackageInspectors:
     ) -> None:
         self.close()
 
-    @property
-    def reads_files(self) -> bool:
-        """Whether there are separate processes, which can read stored packages themselves."""
-        return self._pool is not None
-
     def inspect_packages(
         self,
-        bodies: Sequence[bytes | PackageFile],
+        bodies: Sequence[bytes],
         types: MessageTypeReader = EDXML_ONLY_READER,
         *,
+        steps: Sequence[InspectionStep] = ALL_STEPS,
         urgent: bool = False,
-        meanwhile: Callable[[], None] = lambda: None,
     ) -> list[PackageInspection | Refusal]:
-        """Inspect packages and return an inspection result or a refusal for each.
+        """Pass packages through the steps, and return a result or a refusal for each.
 
         Args:
-            bodies: the packages; files only if :attr:`reads_files` is true.
+            bodies: the packages.
             types: parsers for message types beyond edXML's own.
+            steps: see :func:`axis.trust.inspection.inspect.run_inspection`.
             urgent: may use the process that is reserved for urgent packages.
-            meanwhile: see :meth:`InspectionProcessPool.submit_many`.
 
         Raises:
             AxisError: ``examine.unavailable``: no process can be started now (fault OUTAGE).
         """
         if self._pool is not None:
-            return self._pool.submit_many(bodies, types, urgent=urgent, meanwhile=meanwhile)
-        return self._inspect_in_process(cast("Sequence[bytes]", bodies), types)
+            return self._pool.submit_many(bodies, types, steps=steps, urgent=urgent)
+        options = self._build_options(types=types)
+        return [_inspect_in_process(body, steps, options) for body in bodies]
 
     def warm(self, types: MessageTypeReader) -> None:
         """Start the inspection processes, so that the first packages do not wait for them.
@@ -116,11 +118,12 @@ class PackageInspectors:
 
     def map_in_threads(
         self, work: Callable[[T], ResultT], items: Sequence[T], *, urgent: bool = False
-    ) -> list[ResultT]:
-        """Apply a function to each item in parallel threads, and return the results in order."""
-        if not self._threads or len(items) == 1:
-            return [work(item) for item in items]
-        return list(self._threads[urgent].map(work, items))
+    ) -> Iterator[ResultT]:
+        """Start applying a function to each item in parallel threads, and yield the results.
+
+        Without processes there are no threads, and each item is handled when its result is needed.
+        """
+        return self._threads[urgent].map(work, items) if self._threads else map(work, items)
 
     def close(self) -> None:
         """Stop the inspection processes and their threads."""
@@ -129,21 +132,14 @@ class PackageInspectors:
         for threads in self._threads.values():
             threads.shutdown()
 
-    def _inspect_in_process(
-        self, bodies: Sequence[bytes], types: MessageTypeReader
-    ) -> list[PackageInspection | Refusal]:
-        try:
-            results = inspect_packages(
-                bodies,
-                limits=self._limits,
-                second_opinion=self._second_opinion,
-                types=types,
-                signxml=self._signxml,
-            )
-        except Exception:
-            # A bug that one package triggers must not stop the others.
-            if len(bodies) > 1:
-                return [self._inspect_in_process([body], types)[0] for body in bodies]
-            log.exception("package validation failed with an exception")
-            results = [AxisError()]
-        return [result.refusal if isinstance(result, AxisError) else result for result in results]
+
+def _inspect_in_process(
+    body: bytes, steps: Sequence[InspectionStep], options: InspectionOptions
+) -> PackageInspection | Refusal:
+    try:
+        return run_inspection(body, steps, options)
+    except AxisError as error:
+        return error.refusal
+    except Exception:  # a bug that one package triggers must not stop the others
+        log.exception("package validation failed with an exception")
+        return AxisError().refusal

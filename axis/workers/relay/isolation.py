@@ -7,7 +7,7 @@ any package within the limits of :mod:`axis.envelope.limits`; they guard against
 
 from __future__ import annotations
 
-import gc
+import io
 import math
 import multiprocessing
 import os
@@ -16,7 +16,9 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
+from contextlib import suppress
+from copy import copy
 from dataclasses import dataclass
 from functools import partial
 from multiprocessing import forkserver
@@ -29,24 +31,26 @@ from axis.envelope.limits import PackageLimits
 from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.resource_limits import limit_parser_process, set_cpu_deadline
-from axis.trust.inspection.files import PackageFile
-from axis.trust.inspection.inspect import PackageInspection, inspect_packages
+from axis.trust.inspection.inspect import (
+    ALL_STEPS,
+    InspectionStep,
+    PackageInspection,
+    run_inspection,
+)
+from axis.trust.inspection.signature import InspectionOptions
 from axis.trust.inspection.slots import PrioritySlotPool
 from axis.trust.inspection.wire import decode_inspection_results, encode_inspection_results
 from axis.workers.memory import keep_freed_buffers
 
-#: The code of the result for a :class:`PackageFile` that the process could not read intact.
-UNREAD_FILE_CODE: Final = "examine.unavailable"
-
 _FORKSERVER_CONTEXT: Final = multiprocessing.get_context("forkserver")
-_PRELOAD_MODULES: Final = ["axis.workers.relay.isolation"]
+_PRELOAD_MODULES: Final = ["axis.workers.relay.isolation", "axis.trust.signxml_check"]
 _ENVIRONMENT_LOCK: Final = threading.Lock()
 _START_TIMEOUT_S: Final = 60.0  #: seconds after which a process that is not ready has failed
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class InspectionBudget:
-    """The resource limits for inspecting one package or a batch of small packages."""
+    """The resource limits for inspecting one package or a group of small packages."""
 
     cpu_s: int = 2  #: CPU seconds, plus one for each 32 MiB
     wall_s: float = 20.0  #: wall-clock seconds from request to response
@@ -56,7 +60,6 @@ class InspectionBudget:
 
 #: signxml takes up to four times as long as the rest of the inspection.
 _SIGNXML_BUDGET: Final = InspectionBudget(cpu_s=10, wall_s=60.0)
-_BatchInspection = Callable[..., list[PackageInspection | AxisError]]
 
 
 class InspectionProcessPool:
@@ -82,8 +85,8 @@ class InspectionProcessPool:
             kept: number of processes reserved for urgent packages.
             signxml: verify each signature with signxml too.
         """
-        self._inspect_batch = partial(
-            inspect_packages, limits=limits, second_opinion=second_opinion, signxml=signxml
+        self._build_options = partial(
+            InspectionOptions, limits=limits, second_opinion=second_opinion, signxml=signxml
         )
         self._budget = budget or (_SIGNXML_BUDGET if signxml else InspectionBudget())
         self._idle: PrioritySlotPool[_InspectionProcess] = PrioritySlotPool(workers, kept=kept)
@@ -104,34 +107,21 @@ class InspectionProcessPool:
         self.close()
 
     def submit(self, body: bytes) -> PackageInspection | Refusal:
-        """Inspect a package in a pool process, waiting until a process is free.
-
-        The result is that of :func:`axis.trust.inspection.inspect.inspect_package`.
-
-        Raises:
-            AxisError: ``examine.unavailable``: no process can be started now.
-            AxisError: with fault AXIS, if the inspection itself is broken.
-        """
+        """Return the result of :meth:`submit_many` for one package."""
         return self.submit_many([body])[0]
 
     def submit_many(
         self,
-        bodies: Sequence[bytes | PackageFile],
+        bodies: Sequence[bytes],
         types: MessageTypeReader = EDXML_ONLY_READER,
         *,
+        steps: Sequence[InspectionStep] = ALL_STEPS,
         urgent: bool = False,
-        meanwhile: Callable[[], None] = lambda: None,
     ) -> list[PackageInspection | Refusal]:
-        """Inspect several packages in one process, and return the results in order.
+        """Pass packages through the steps in one process, and return the results in order.
 
-        A process keeps the message types that it started with; if they have changed, it is
-        replaced.
-
-        A batch is much cheaper than single packages. If the process dies, each package is inspected
-        again on its own, and a package that kills its process again is refused.
-
-        ``meanwhile`` is called whenever this thread would otherwise wait for a process. It must
-        not raise an error.
+        This waits until a process is free. A process keeps the message types that it started with,
+        and is replaced if they have changed.
 
         Raises:
             AxisError: ``examine.unavailable``: no process can be started now.
@@ -139,39 +129,34 @@ class InspectionProcessPool:
         """
         if not bodies:
             return []
-        if not self._idle.has_free_slot(urgent=urgent):
-            meanwhile()
-        results = self._inspect(bodies, types, urgent, meanwhile=meanwhile)
+        results = self._inspect(bodies, types, steps, urgent, in_new_process=False)
         if not isinstance(results, _ProcessFailure):
             return results
-        if len(bodies) > 1:
-            return [self.submit_many([body], types, urgent=urgent)[0] for body in bodies]
-        if not results.is_sure:
-            results = self._inspect(bodies, types, urgent, anew=True)
+        if len(bodies) > 1:  # find the package that has ended the process
+            submit = partial(self.submit_many, types=types, steps=steps, urgent=urgent)
+            return [submit([body])[0] for body in bodies]
+        if results.may_be_external:
+            # The package is refused only if it also ends a process that has done nothing else.
+            results = self._inspect(bodies, types, steps, urgent, in_new_process=True)
         return [results.refusal] if isinstance(results, _ProcessFailure) else results
 
     def _inspect(
         self,
-        bodies: Sequence[bytes | PackageFile],
+        bodies: Sequence[bytes],
         types: MessageTypeReader,
+        steps: Sequence[InspectionStep],
         urgent: bool,
         *,
-        anew: bool = False,
-        meanwhile: Callable[[], None] = lambda: None,
+        in_new_process: bool,
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
-        """Inspect packages in an idle process from the pool.
-
-        If ``anew`` is true, a new process is started instead. This is needed when the idle process
-        may have died.
-        """
         inspector = self._idle.take(urgent=urgent)
         try:
-            if inspector is not None and (anew or inspector.types != types.digest):
+            if inspector is not None and (in_new_process or inspector.types != types.digest):
                 self._discard(inspector)
                 inspector = None
             if inspector is None:
                 inspector = self._start(types)
-            result = inspector.inspect_packages(bodies, meanwhile)
+            result = inspector.inspect(bodies, steps)
         except BaseException:
             self._discard(inspector)
             self._idle.give(None, urgent=urgent)
@@ -208,7 +193,7 @@ class InspectionProcessPool:
 
     def _start(self, types: MessageTypeReader) -> _InspectionProcess:
         try:
-            inspector = _InspectionProcess(self._inspect_batch, self._budget, types)
+            inspector = _InspectionProcess(self._build_options(types=types), self._budget)
         except (OSError, EOFError) as error:
             raise AxisError(
                 "examine.unavailable", reason=str(error) or type(error).__name__
@@ -232,7 +217,7 @@ class _ProcessFailure:
     """The result of an inspection whose process died or was killed."""
 
     refusal: Refusal
-    is_sure: bool  #: False if the process may have been killed from outside
+    may_be_external: bool  #: the process may have been killed from outside
 
 
 def _start_fork_server() -> None:
@@ -256,14 +241,9 @@ def _start_fork_server() -> None:
 class _InspectionProcess:
     """An inspection subprocess and the pipe connected to it."""
 
-    def __init__(
-        self,
-        inspect: _BatchInspection,
-        budget: InspectionBudget,
-        types: MessageTypeReader,
-    ) -> None:
+    def __init__(self, options: InspectionOptions, budget: InspectionBudget) -> None:
         self._budget = budget
-        self.types: Final = types.digest
+        self.types: Final = options.types.digest
         self._pipe, other = _FORKSERVER_CONTEXT.Pipe()
         with socket.socket(fileno=os.dup(self._pipe.fileno())) as end:
             # A process that does not read must not block the relay forever.
@@ -271,7 +251,7 @@ class _InspectionProcess:
             end.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, longest)
         self._process: ForkServerProcess = _FORKSERVER_CONTEXT.Process(
             target=_run_inspection_loop,
-            args=(other, inspect, budget, types),
+            args=(other, options, budget),
             daemon=True,
         )
         _start_fork_server()
@@ -288,55 +268,45 @@ class _InspectionProcess:
         """Return whether the process has ended or is due for replacement."""
         return self._left <= 0
 
-    def inspect_packages(
-        self, bodies: Sequence[bytes | PackageFile], meanwhile: Callable[[], None]
+    def inspect(
+        self, bodies: Sequence[bytes], steps: Sequence[InspectionStep]
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
-        """Inspect packages in the subprocess and return the results.
-
-        If the process dies, the reason is returned instead.
-        """
+        """Inspect packages in the subprocess. If the process dies, return the reason instead."""
         self._left -= len(bodies)
         try:
-            self._pipe.send([len(body) if isinstance(body, bytes) else body for body in bodies])
-            if piped := [body for body in bodies if isinstance(body, bytes)]:
-                self._pipe.send_bytes(b"".join(piped))
-            meanwhile()
+            # Pickle would hold a second copy of a large package, so the bytes follow separately.
+            self._pipe.send((steps, [len(body) for body in bodies]))
+            self._pipe.send_bytes(b"".join(bodies))
             if self._pipe.poll(self._budget.wall_s):
                 return self._decode_results(self._pipe.recv_bytes(), len(bodies))
         except BlockingIOError:
             pass  # the process does not read
         except (EOFError, OSError):
             self._process.join(5)
-            exitcode = self._process.exitcode
-            return self._retire(_describe_exit_code(exitcode), is_sure=exitcode == -signal.SIGXCPU)
+            code = self._process.exitcode
+            return self._retire(_describe_exit_code(code), may_be_external=code != -signal.SIGXCPU)
         return self._retire(f"the time limit of {self._budget.wall_s:g} s was exceeded")
 
     def _decode_results(
         self, payload: bytes, expected: int
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
-        try:
-            decoded = decode_inspection_results(payload)
-        except ValueError:
-            return self._retire("the validation process returned no valid result")
-        if not decoded:
+        if not payload:
             return self._retire("out of memory")
+        decoded = []
+        with suppress(ValueError):
+            decoded = decode_inspection_results(payload)
         if len(decoded) != expected:
             return self._retire("the validation process returned no valid result")
-        results: list[PackageInspection | Refusal] = []
         for result in decoded:
-            if isinstance(result, AxisError):
-                if result.fault is FaultCategory.AXIS:
-                    raise result
-                results.append(result.refusal)
-            else:
-                results.append(result)
-        return results
+            if isinstance(result, AxisError) and result.fault is FaultCategory.AXIS:
+                raise result
+        return [result.refusal if isinstance(result, AxisError) else result for result in decoded]
 
-    def _retire(self, reason: str, *, is_sure: bool = True) -> _ProcessFailure:
-        """Retire the process, and return the refusal for the packages it was inspecting."""
+    def _retire(self, reason: str, *, may_be_external: bool = False) -> _ProcessFailure:
+        """Retire the process, and return the refusal for what it was inspecting."""
         self._left = 0
         refusal = AxisError("examine.resource-limit", reason=reason).refusal
-        return _ProcessFailure(refusal=refusal, is_sure=is_sure)
+        return _ProcessFailure(refusal=refusal, may_be_external=may_be_external)
 
     def end(self) -> None:
         """Kill the inspection process without waiting for its results."""
@@ -355,95 +325,32 @@ def _describe_exit_code(exitcode: int | None) -> str:
 
 
 def _run_inspection_loop(
-    pipe: Connection,
-    inspect: _BatchInspection,
-    budget: InspectionBudget,
-    types: MessageTypeReader,
+    pipe: Connection, options: InspectionOptions, budget: InspectionBudget
 ) -> None:
-    """Run the main loop of an inspection process.
-
-    The loop inspects the packages that arrive on the pipe until the pipe is closed.
-    """
+    """Inspect the packages that arrive on the pipe until it is closed. This is the subprocess."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent process ends this one
     limit_parser_process(memory_bytes=budget.memory_bytes)
     keep_freed_buffers()
     pipe.send(os.getpid())
-    allowance = _CpuTimeLimiter()
-    garbage = _GarbageCollector()
-    while True:
+    with suppress(EOFError, ConnectionError):
+        while response := _serve_request(pipe, options, budget):
+            pipe.send_bytes(response)
+        pipe.send_bytes(b"")  # out of memory
+
+
+def _serve_request(pipe: Connection, options: InspectionOptions, budget: InspectionBudget) -> bytes:
+    """Inspect the next packages, and return the encoded results, or nothing if memory runs out."""
+    steps, sizes = pipe.recv()
+    bodies = io.BytesIO(pipe.recv_bytes())
+    # The limit applies to the total CPU time of the process, in whole seconds.
+    allowed_s = budget.cpu_s + sum(sizes) // (32 * 1024 * 1024)
+    set_cpu_deadline(math.ceil(time.process_time()) + allowed_s)
+    results: list[PackageInspection | AxisError] = []
+    for size in sizes:
         try:
-            bodies = _receive_bodies(pipe)
-        except (EOFError, OSError):
-            return
-        intact = [body for body in bodies if body is not None]
-        count, size_bytes = len(bodies), sum(map(len, intact))
-        allowance.give(budget.cpu_s + size_bytes // (32 * 1024 * 1024))
-        try:
-            found = inspect(intact, types=types)
+            results.append(run_inspection(bodies.read(size), steps, options))
+        except AxisError as error:
+            results.append(copy(error))  # without the traceback, which keeps the package in memory
         except MemoryError:
-            pipe.send_bytes(encode_inspection_results([]))
-            return
-        unread = AxisError(UNREAD_FILE_CODE, reason="the stored package is unreadable or damaged")
-        results = [unread if body is None else found.pop(0) for body in bodies]
-        pipe.send_bytes(encode_inspection_results(results))
-        del results, bodies, intact
-        garbage.collect(count, size_bytes)
-
-
-def _receive_bodies(pipe: Connection) -> list[bytes | None]:
-    """Receive a list of sizes and files, and return each package, or None for a damaged file."""
-    items: list[int | PackageFile] = pipe.recv()
-    piped = pipe.recv_bytes() if any(isinstance(item, int) for item in items) else b""
-    bodies: list[bytes | None] = []
-    at = 0
-    for item in items:
-        if isinstance(item, int):
-            bodies.append(piped[at : at + item])
-            at += item
-        else:
-            bodies.append(item.read())
-    return bodies
-
-
-class _CpuTimeLimiter:
-    """A helper that limits the CPU time of the current process.
-
-    Setting the limit takes 0.1 ms or more, and it counts whole seconds. So it is raised only if the
-    remainder is not sufficient for the next package.
-    """
-
-    def __init__(self) -> None:
-        self._until = 0
-
-    def give(self, seconds: int) -> None:
-        """Allow the next package to use a given number of CPU seconds.
-
-        The actual limit may be up to two seconds higher.
-        """
-        spent = math.ceil(time.process_time())
-        if not spent + seconds <= self._until <= spent + seconds + 1:
-            self._until = spent + seconds + 1
-            set_cpu_deadline(self._until)
-
-
-class _GarbageCollector:
-    """A helper that runs garbage collection only between packages.
-
-    Automatic collection would scan the objects twice per package, which takes a tenth of the time.
-    """
-
-    PACKAGES: Final = 100
-    BYTES: Final = 4 * 1024 * 1024
-
-    def __init__(self) -> None:
-        gc.disable()
-        gc.freeze()  # exclude existing objects from collection
-        self._packages = self._bytes = 0
-
-    def collect(self, packages: int, size_bytes: int) -> None:
-        """Count inspected packages and bytes, and collect garbage when a threshold is reached."""
-        self._packages += packages
-        self._bytes += size_bytes
-        if self._packages >= self.PACKAGES or self._bytes >= self.BYTES:
-            gc.collect()
-            self._packages = self._bytes = 0
+            return b""
+    return encode_inspection_results(results)

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
-from typing import Final
 
+from axis._moved import keep_former_names
 from axis.delivery.admission.policy import parse_policy
 from axis.envelope.limits import PackageLimits
 from axis.services.certificates.trust_source import open_trust_folder
@@ -20,13 +19,10 @@ from axis.workers.relay.batches import BatchOutcome
 from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.relay.worker import RelayWorker
 
-#: Python's thread switch interval. A worker's threads wait for servers far more often than they
-#: compute, and the default of 5 ms would be added to each of these waits.
-THREAD_SWITCH_INTERVAL_S: Final = 0.0005
 
-
+@keep_former_names(told="report_outcome")
 def create_relay_worker(
-    settings: Settings, *, told: Callable[[BatchOutcome], None] | None = None
+    settings: Settings, *, report_outcome: Callable[[BatchOutcome], None] | None = None
 ) -> RelayWorker:
     """Create a relay worker from the given settings.
 
@@ -50,7 +46,7 @@ def create_relay_worker(
             grace=timedelta(days=settings.directory.grace_days),
             moved_on=settings.peer.move_date,
         ),
-        examiners=PackageInspectors(
+        inspectors=PackageInspectors(
             processes=settings.relay.examiners,
             limits=limits,
             second_opinion=settings.trust.second_opinion,
@@ -58,22 +54,14 @@ def create_relay_worker(
         ),
         sealer=open_sealer(settings),
         clock=lambda: datetime.now(UTC),
-        told=told or _ignore_outcome,
+        report_outcome=report_outcome or (lambda _: None),
     )
-
-
-def _ignore_outcome(_outcome: BatchOutcome) -> None:
-    """Ignore the outcome of a batch.
-
-    This is the default callback of a relay worker.
-    """
 
 
 def run_relay_worker(settings: Settings) -> None:
     """Run one relay worker in this process until SIGTERM or SIGINT."""
-    sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
     keep_freed_buffers()
     worker = create_relay_worker(settings)
 
-    with worker.examiners:
+    with worker.inspectors:
         run_until_signal(worker.run)

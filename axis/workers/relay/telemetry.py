@@ -6,6 +6,7 @@ import logging
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
+from axis._moved import keep_former_names
 from axis.metrics import increment_counter, observe_histogram
 from axis.services.packages.verdicts import ValidatedPackage
 from axis.tracing import ROOT_SPAN_NAME, is_tracing, record_span
@@ -14,7 +15,8 @@ from axis.workers.relay.batches import BatchOutcome
 log = logging.getLogger(__name__)
 
 
-def report_batch_telemetry(outcome: BatchOutcome, judged: Sequence[ValidatedPackage]) -> None:
+@keep_former_names(judged="packages")
+def report_batch_telemetry(outcome: BatchOutcome, packages: Sequence[ValidatedPackage]) -> None:
     """Report metrics, logs and traces for a processed batch.
 
     Each package is logged at level INFO, and is traced if tracing is enabled.
@@ -23,19 +25,19 @@ def report_batch_telemetry(outcome: BatchOutcome, judged: Sequence[ValidatedPack
     for verdict, number in (
         ("accepted", outcome.accepted),
         ("refused", outcome.refused),
-        ("again", len(outcome.again)),
-        ("parked", len(outcome.parked) + len(outcome.aside)),
+        ("again", len(outcome.postponed)),
+        ("parked", len(outcome.parked) + len(outcome.set_aside)),
     ):
         if number:
             increment_counter("axis_packages", number, verdict=verdict)
-    for package in judged:
+    for package in packages:
         if package.refusal is not None:
             increment_counter("axis_refusals", code=package.refusal.code)
     if is_tracing():
-        _record_trace_spans(outcome, judged)
+        _record_trace_spans(outcome, packages)
     if not log.isEnabledFor(logging.INFO):
         return
-    for package in judged:
+    for package in packages:
         envelope = package.inspection.envelope if package.inspection else None
         log.info(
             "package validated",

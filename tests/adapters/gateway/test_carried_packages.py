@@ -97,6 +97,6 @@ async def test_a_package_that_cannot_be_stored_gets_no_202_and_no_verdict(axis, 
     status, _ = await asyncio.to_thread(post, 1)
     assert status == 503
     async with axis.running(), asyncio.timeout(60):
-        while not any(outcome.again for outcome in axis.outcomes):
+        while not any(outcome.postponed for outcome in axis.outcomes):
             await asyncio.sleep(0.02)
     assert axis.count("package") == 0

@@ -23,6 +23,7 @@ POINTS = (
     "examined",
     "uncommitted",
     "recorded",
+    "replied",
     "half-published",
     "published",
     "acknowledged",
@@ -35,10 +36,10 @@ def die() -> None:
 
 def crash_at(point: str, in_round: int) -> None:
     """Change the pipeline so that it dies at the point."""
-    #: The next batch may be examined while one is recorded: each step counts its own.
     rounds: Counter[str] = Counter()
     real_judge, real_record = RelayPipeline._validate_all, RelayPipeline._record
-    real_publish, real_answer = RelayPipeline._publish, RelayPipeline._send_verdict_notices
+    real_publish, real_reply = RelayPipeline._notify_receivers, RelayPipeline._reply_to_senders
+    real_acknowledge = RelayPipeline._acknowledge
     real_adopt, real_commit = DiskBodyStore._adopt_files, pipeline.commit_batch
 
     def is_now(*names: str) -> bool:
@@ -80,17 +81,23 @@ def crash_at(point: str, in_round: int) -> None:
             die()
         return told
 
-    def answer(self, *args):
+    def reply(self, *args):
+        real_reply(self, *args)
+        if is_now("replied"):
+            die()
+
+    async def acknowledge(self, batch):
+        await real_acknowledge(self, batch)
         if is_now("acknowledged"):
             die()
-        real_answer(self, *args)
 
     DiskBodyStore._adopt_files = adopt
     RelayPipeline._validate_all = judge_all
     pipeline.commit_batch = partial(real_commit, before_commit=before_commit)
     RelayPipeline._record = record
-    RelayPipeline._publish = publish
-    RelayPipeline._send_verdict_notices = answer
+    RelayPipeline._reply_to_senders = reply
+    RelayPipeline._notify_receivers = publish
+    RelayPipeline._acknowledge = acknowledge
 
 
 if __name__ == "__main__":

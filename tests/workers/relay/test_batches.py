@@ -31,16 +31,16 @@ def examined(*deliveries: int) -> ValidatedBatch:
         if count
     ]
     outcome = BatchOutcome(
-        again=[taken for taken, count in zip(batch, deliveries, strict=True) if not count],
+        postponed=[taken for taken, count in zip(batch, deliveries, strict=True) if not count],
         parked=batch[:1],
         began=1.5,
     )
     outcome.stages.add({"examine": 2.0})
-    return ValidatedBatch(batch=batch, judged=judged, outcome=outcome)
+    return ValidatedBatch(messages=batch, packages=judged, outcome=outcome)
 
 
 def tags(part: ValidatedBatch) -> list[int]:
-    return [taken.delivery_tag for taken in part.batch]
+    return [taken.delivery_tag for taken in part.messages]
 
 
 def test_a_batch_with_few_deliveries_is_one_part() -> None:
@@ -51,7 +51,7 @@ def test_a_batch_with_few_deliveries_is_one_part() -> None:
 def test_parts_follow_the_order_and_a_package_that_makes_more_stands_alone() -> None:
     parts = list(examined(1, 1, 9, 1, 0, 2, 3).split(most=3))
     assert [tags(part) for part in parts] == [[0, 1], [2], [3, 4, 5], [6]]
-    assert [[taken.delivery_tag for taken, _ in part.judged] for part in parts] == [
+    assert [[taken.delivery_tag for taken, _ in part.packages] for part in parts] == [
         [0, 1],
         [2],
         [3, 5],
@@ -61,7 +61,7 @@ def test_parts_follow_the_order_and_a_package_that_makes_more_stands_alone() -> 
 
 def test_each_part_has_its_own_outcome_and_what_examining_cost_is_told_once() -> None:
     parts = list(examined(1, 0, 3, 0, 3).split(most=3))
-    assert [[taken.delivery_tag for taken in part.outcome.again] for part in parts] == [
+    assert [[taken.delivery_tag for taken in part.outcome.postponed] for part in parts] == [
         [1],
         [3],
         [],

@@ -14,10 +14,14 @@ from axis.envelope.limits import PackageLimits
 from axis.envelope.package import EDXML_ONLY_READER
 from axis.errors import AxisError
 from axis.store.bodies import DiskBodyStore
-from axis.trust.inspection.files import PackageChecksum
-from axis.workers.relay.contents import PackageContents
+from axis.trust.inspection.inspect import ALL_STEPS
+from axis.workers.relay.contents import (
+    MAX_GROUP_BYTES,
+    MAX_GROUP_PACKAGES,
+    PackageContents,
+    group_notices,
+)
 from axis.workers.relay.inspectors import PackageInspectors
-from axis.workers.relay.stages import StageTimer
 from tests.support.documents import document, package
 
 pytestmark = pytest.mark.system
@@ -35,8 +39,7 @@ def contents(inspectors, tmp_path):
 
 
 def announce(contents, number: int, how: str) -> IntakeNotice:
-    body, checksum = package(document(number)), PackageChecksum()
-    checksum.update(body)
+    body = package(document(number))
     if how != "carried":
         contents.bodies.put(body)
     return IntakeNotice(
@@ -47,31 +50,28 @@ def announce(contents, number: int, how: str) -> IntakeNotice:
         door="test",
         received_at=datetime.now(UTC),
         content=body if how == "carried" else None,
-        checksum=checksum.finish() if how == "file" else None,
     )
 
 
 def inspect(contents, notices) -> list[str]:
-    results = contents.inspect_and_store(notices, EDXML_ONLY_READER, StageTimer())
+    inspections = contents.inspect(notices, EDXML_ONLY_READER, *ALL_STEPS)
+    results = [
+        error or each for error, each in zip(contents.store(notices), inspections, strict=True)
+    ]
     return [
         each.code if isinstance(each, AxisError) else each.envelope.code.number for each in results
     ]
 
 
 def test_a_mixed_group_keeps_its_order_and_ends_up_stored(contents):
-    ways = ("file", "carried", "piped", "file", "carried")
+    ways = ("stored", "carried", "stored", "stored", "carried")
     notices = [announce(contents, number, how) for number, how in enumerate(ways, 1)]
     assert inspect(contents, notices) == ["1", "2", "3", "4", "5"]
     assert all(contents.bodies.check(bytes.fromhex(notice.digest)) for notice in notices)
 
 
-def test_an_intact_file_is_not_read_by_the_relay_itself(contents, monkeypatch):
-    monkeypatch.delattr(DiskBodyStore, "read")
-    assert inspect(contents, [announce(contents, 1, "file")]) == ["1"]
-
-
 def test_a_swapped_extended_or_missing_file_is_never_inspected(contents):
-    notices = [announce(contents, number, "file") for number in (1, 2, 3, 4)]
+    notices = [announce(contents, number, "stored") for number in (1, 2, 3, 4)]
     intact, swapped, extended, missing = (
         contents.bodies.get_path(bytes.fromhex(notice.digest)) for notice in notices
     )
@@ -83,7 +83,17 @@ def test_a_swapped_extended_or_missing_file_is_never_inspected(contents):
 
 def test_carried_content_must_have_its_digest(contents):
     first, second = (announce(contents, number, "carried") for number in (1, 2))
-    with pytest.raises(AxisError) as raised:
-        inspect(contents, [replace(first, content=second.content)])
-    assert raised.value.code == "body.corrupt"
+    assert inspect(contents, [replace(first, content=second.content), second]) == [
+        "body.corrupt",
+        "2",
+    ]
     assert not contents.bodies.has(bytes.fromhex(first.digest))
+
+
+def test_groups_keep_the_order_and_an_oversized_package_stands_alone(contents):
+    small = announce(contents, 1, "stored")
+    large, oversized = replace(small, size_bytes=MAX_GROUP_BYTES), replace(small, stored=False)
+    notices = [*[small] * (MAX_GROUP_PACKAGES + 2), large, small, oversized, small]
+    groups = list(group_notices(notices))
+    assert list(map(len, groups)) == [MAX_GROUP_PACKAGES, 2, 1, 1, 1, 1]
+    assert [notice for group in groups for notice in group] == notices

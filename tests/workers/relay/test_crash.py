@@ -77,21 +77,17 @@ async def fill(axis: Installation, count: int = DOCS) -> list:
 
 
 @pytest.mark.parametrize(
-    ("engine", "point", "is_small"),
+    ("engine", "point"),
     [
-        *(("postgresql", point, False) for point in POINTS if point != "uncommitted"),
-        *(("postgresql", point, True) for point in ("written", "uncommitted", "recorded")),
-        ("sqlite", "recorded", False),
-        ("sqlite", "published", False),
+        *(("postgresql", point) for point in POINTS),
+        ("sqlite", "recorded"),
+        ("sqlite", "published"),
     ],
     indirect=["engine"],
 )
-async def test_a_worker_killed_at_a_step_is_made_up_for(
-    axis: Installation, point: str, is_small: bool
-) -> None:
+async def test_a_worker_killed_at_a_step_is_made_up_for(axis: Installation, point: str) -> None:
     ids = await fill(axis)
-    # A batch that is not full is recorded by the thread that has validated it.
-    worker = start(axis, point, "3", **({"batch": 100, "prefetch": 10} if is_small else {}))
+    worker = start(axis, point, "3")
     assert await asyncio.to_thread(worker.wait, 120) == -signal.SIGKILL
     async with axis.running():
         await until_depth(axis, INTAKE_QUEUE, 0)

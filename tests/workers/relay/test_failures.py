@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import threading
 from collections.abc import Callable, Collection
 from datetime import UTC, datetime
 from uuid import UUID
@@ -44,7 +43,7 @@ async def set_aside(axis: Installation, package_ids: Collection[UUID]) -> list[P
             await asyncio.sleep(0.05)
 
 
-@pytest.mark.parametrize("step", ["validate_inspected_package", "commit_batch"])
+@pytest.mark.parametrize("step", ["validate_submission", "commit_batch"])
 async def test_a_package_that_wakes_a_bug_is_set_aside_and_its_neighbours_are_judged(
     axis: Installation, monkeypatch: pytest.MonkeyPatch, step: str
 ) -> None:
@@ -54,9 +53,7 @@ async def test_a_package_that_wakes_a_bug_is_set_aside_and_its_neighbours_are_ju
 
     def broken(*args, **kwargs):
         judged = (
-            [args[0]]
-            if step == "validate_inspected_package"
-            else [package.notice for package in args[1]]
+            [args[0]] if step == "validate_submission" else [package.notice for package in args[1]]
         )
         if culprits & {notice.package_id for notice in judged}:
             raise KeyError("a bug")
@@ -93,7 +90,7 @@ async def test_while_the_store_is_away_packages_wait_and_none_is_blamed(
         (bodies / "incoming").mkdir(parents=True)  # like a process that starts then
     async with axis.running():
         async with asyncio.timeout(60):
-            while sum(len(outcome.again) for outcome in axis.outcomes) < 3 * len(ids):
+            while sum(len(outcome.postponed) for outcome in axis.outcomes) < 3 * len(ids):
                 await asyncio.sleep(0.05)
         if how == "unreadable":
             bodies.unlink()
@@ -145,7 +142,7 @@ async def test_a_carried_package_that_cannot_be_stored_is_not_recorded(
     assert axis.count("package") == 2
 
 
-async def test_a_batch_is_stored_before_its_transaction_begins_and_by_the_same_thread(
+async def test_a_batch_is_stored_before_its_transaction_begins(
     axis: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A slow store therefore holds no database lock."""
@@ -155,9 +152,9 @@ async def test_a_batch_is_stored_before_its_transaction_begins_and_by_the_same_t
         real = getattr(owner, name)
 
         def call(*args, **options):
-            steps.append((name, threading.get_ident()))
+            steps.append(name)
             result = real(*args, **options)
-            steps.append((name, threading.get_ident()))
+            steps.append(name)
             return result
 
         monkeypatch.setattr(owner, name, call)
@@ -167,7 +164,5 @@ async def test_a_batch_is_stored_before_its_transaction_begins_and_by_the_same_t
     async with axis.running():
         for package_id in ids:
             assert (await axis.verdict(package_id)).accepted
-    names, threads = zip(*steps, strict=True)
-    assert names == ("put_all", "put_all", "commit_batch", "commit_batch") * (len(names) // 4)
-    assert len(set(threads)) == 1
+    assert steps == ["put_all", "put_all", "commit_batch", "commit_batch"] * (len(steps) // 4)
     assert axis.count("package") == axis.count("delivery") == 3

@@ -10,18 +10,16 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 from pathlib import Path
 
 import msgspec
 import pytest
 
 from axis.envelope.limits import PackageLimits
-from axis.envelope.package import MessageTypeReader
 from axis.errors import AxisError, Refusal
-from axis.trust.inspection.inspect import PackageInspection, inspect_package, inspect_packages
+from axis.trust.inspection.inspect import PackageInspection, inspect_package, run_inspection
 from axis.trust.inspection.wire import encode_inspection_results
 from axis.trust.pki import init_authority, issue_certificate
 from axis.trust.sign import create_signer, sign_package
@@ -58,21 +56,11 @@ BOMBS = {
 }
 
 
-def explode(
-    bodies: Sequence[bytes],
-    *,
-    limits: PackageLimits,
-    second_opinion: bool,
-    types: MessageTypeReader,
-    signxml: bool,
-) -> list[PackageInspection | AxisError]:
-    """Simulate an examination with an unknown fault."""
-    for body in bodies:
-        if body in BOMBS:
-            BOMBS[body]()
-    return inspect_packages(
-        bodies, limits=limits, second_opinion=second_opinion, types=types, signxml=signxml
-    )
+def explode(body: bytes, *arguments) -> PackageInspection:
+    """Simulate an inspection with an unknown fault."""
+    if body in BOMBS:
+        BOMBS[body]()
+    return run_inspection(body, *arguments)
 
 
 @pytest.fixture(scope="module")
@@ -100,8 +88,9 @@ def armed(monkeypatch: pytest.MonkeyPatch) -> Iterator[InspectionProcessPool]:
         yield pool
 
 
-def _armed_serve(pipe, inspect, budget, types) -> None:
-    _SERVE(pipe, partial(explode, **inspect.keywords), budget, types)
+def _armed_serve(*arguments) -> None:
+    isolation.run_inspection = explode
+    _SERVE(*arguments)
 
 
 _SERVE = isolation._run_inspection_loop

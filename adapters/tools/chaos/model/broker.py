@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable, Sequence
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -25,6 +25,7 @@ class InMemoryBroker:
         self._taken: dict[int, tuple[str, ConsumedMessage]] = {}
         self._tags = 0
         self.parked: list[ConsumedMessage] = []
+        self.consumed_queue = ""  #: the queue from which the relay consumes
 
     # --- interface of the publisher ---
 
@@ -87,17 +88,19 @@ class InMemoryBroker:
         self._taken |= {message.delivery_tag: (queue, message) for message in messages}
         return messages
 
+    async def iter_batches(self, **_options: object) -> AsyncIterator[list[ConsumedMessage]]:
+        """Yield one batch from ``consumed_queue``."""
+        yield self.consume_batch(self.consumed_queue)
+
     async def acknowledge(
         self,
         batch: Sequence[ConsumedMessage],
         *,
         failed: Iterable[ConsumedMessage] = (),
-        may_wait: bool = False,
     ) -> None:
         """Acknowledge a batch of messages.
 
-        The messages in ``failed`` are redelivered instead. This broker never delays an
-        acknowledgement, so ``may_wait`` has no effect.
+        The messages in ``failed`` are redelivered instead.
         """
         self._injector.count_step(InjectionPoint.ACKNOWLEDGE)
         again = {message.delivery_tag for message in failed}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
@@ -182,37 +183,32 @@ def process_intake_queues(
 ) -> None:
     """Run the relay on the intake queues."""
 
-    async def have_queues(_systems: frozenset[str]) -> None:
+    async def declare_queues(_systems: frozenset[str]) -> None:
         return None
 
     queues: Any = broker
+    stopped = asyncio.Event()
+    stopped.set()  # the pipeline never pauses
     for lane in PriorityLane:
-        batch = broker.consume_batch(get_intake_queue(lane))
-        if not batch:
+        if not broker.count_messages(get_intake_queue(lane)):
             continue
+        broker.consumed_queue = get_intake_queue(lane)
         is_urgent = lane is PriorityLane.EXPRESS
         pipeline = RelayPipeline(
             engine=axis.engine,
             contents=PackageContents(bodies=axis.bodies, inspectors=_INSPECTORS, urgent=is_urgent),
             reference=references,
-            examiners=_INSPECTORS,
+            inspectors=_INSPECTORS,
             guard=_create_guard(axis, references.trust, now),
             sealer=axis.sealer,
             consumer=queues,
             publisher=queues,
-            have_queues=have_queues,
+            declare_queues=declare_queues,
             clock=lambda: now,
             urgent=is_urgent,
         )
 
-        async def work(
-            pipeline: RelayPipeline = pipeline, batch: list[ConsumedMessage] = batch
-        ) -> None:
-            examined = await pipeline.validate_batch(batch)
-            await pipeline.finish(examined)
-            await pipeline.flush()
-
-        run(work())
+        run(pipeline.run(axis.settings.relay, stopped, lambda _: None))
 
 
 def consume_notices(broker: InMemoryBroker, system_id: str) -> list[tuple[ConsumedMessage, UUID]]:

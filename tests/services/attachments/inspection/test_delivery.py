@@ -271,7 +271,7 @@ async def test_clamd_quarantines_malware_and_its_absence_never_counts_as_clean(
         await axis.submit(clean, system="vpcp")
         while not axis.outcomes:
             await asyncio.sleep(0.01)
-    assert (len(axis.outcomes[0].again), axis.count("delivery")) == (1, 0)
+    assert (len(axis.outcomes[0].postponed), axis.count("delivery")) == (1, 0)
 
     with running_clamd(clamd_folder, "StreamMaxLength 1M\n", malware=HARMLESS):
         async with asyncio.timeout(60):
