@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 import aio_pika
 import aiormq.abc
 from aio_pika.abc import AbstractChannel, AbstractConnection
+from aio_pika.exceptions import PublishError
 
 AnyChannel: TypeAlias = AbstractChannel | aiormq.abc.AbstractChannel
 AnyConnection: TypeAlias = AbstractConnection | aiormq.abc.AbstractConnection
@@ -69,3 +70,10 @@ class _AdoptedChannel(CompatibleChannel):
 def adopt_channel(channel: AnyChannel) -> AbstractChannel:
     """Return a channel of either library as an aio-pika channel."""
     return _AdoptedChannel(channel) if isinstance(channel, aiormq.abc.AbstractChannel) else channel
+
+
+def find_publish_failure(result: object) -> BaseException | None:
+    """Return the error in the result of a publish, or None if it is RabbitMQ's confirm."""
+    if isinstance(result, aiormq.abc.DeliveredMessage):  # a channel can return it and not raise
+        return PublishError(result, result.delivery)
+    return result if isinstance(result, BaseException) else None

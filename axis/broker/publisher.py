@@ -3,7 +3,7 @@
 Measured on RabbitMQ 3.10: an unroutable notice is confirmed like any other unless it is published
 as ``mandatory``, and a memory or disk alarm makes a publish hang without an error. Confirmed
 publishing therefore always uses ``mandatory`` and a timeout. Confirms are awaited for a window of
-messages instead of one by one. aio-pika publishes all but the large windows.
+messages instead of one by one.
 """
 
 from __future__ import annotations
@@ -11,24 +11,19 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any
 
 from aio_pika import DeliveryMode, Message
 from aio_pika.abc import AbstractChannel
 
 from axis._moved import keep_former_names
-from axis.broker.bulk import find_publish_failure, publish_in_bulk
-from axis.broker.compatibility import AnyChannel, adopt_channel
+from axis.broker.compatibility import AnyChannel, adopt_channel, find_publish_failure
 from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.errors import PublishUnconfirmedError
-
-#: A window with at least this many notices is written by :mod:`axis.broker.bulk`.
-MIN_BULK_NOTICES: Final = 16
 
 #: A message to publish: exchange (empty for the default one), routing key, JSON body.
 OutgoingMessage = tuple[str, str, bytes]
 _PublishResults = Sequence[PublishUnconfirmedError | None]
-_GatheredWindow = tuple[list[OutgoingMessage], asyncio.Task[_PublishResults]]
 
 
 @keep_former_names(telling="reply_channel")
@@ -59,7 +54,6 @@ class NoticePublisher:
         self._timeout_s = timeout_s
         self._unconfirmed_channel = None if reply_channel is None else adopt_channel(reply_channel)
         self._unconfirmed: set[asyncio.Task[None]] = set()
-        self._gathering: dict[tuple[str, str], _GatheredWindow] = {}
 
     @property
     def is_closed(self) -> bool:
@@ -69,23 +63,12 @@ class NoticePublisher:
     async def publish(self, body: bytes, *, routing_key: str, exchange: str = "") -> None:
         """Publish one persistent notice and wait for RabbitMQ to confirm it.
 
-        Concurrent calls for one queue share a window, so that a burst is written at once. aio-pika
-        writes at most one message in each turn of a busy event loop.
-
         Raises:
             PublishUnconfirmedError: refused, returned as unroutable, or not confirmed in time.
         """
-        key = exchange, routing_key
-        if key not in self._gathering:
-            self._gathering[key] = [], asyncio.create_task(self._publish_gathered(key))
-        messages, publishing = self._gathering[key]
-        place = len(messages)
-        messages.append((exchange, routing_key, body))
-        if (error := (await asyncio.shield(publishing))[place]) is not None:
+        (error,) = await self.publish_all([(exchange, routing_key, body)])
+        if error is not None:
             raise error
-
-    async def _publish_gathered(self, key: tuple[str, str]) -> _PublishResults:
-        return await self.publish_all(self._gathering.pop(key)[0])
 
     async def publish_all(self, notices: Iterable[OutgoingMessage]) -> _PublishResults:
         """Publish notices and wait for RabbitMQ to confirm them.
@@ -95,14 +78,9 @@ class NoticePublisher:
         Notices to the same queue arrive in the order given.
         """
         messages = list(notices)
-        # Sorted by queue, because RabbitMQ confirms neighbours of one queue in one frame.
-        order = sorted(range(len(messages)), key=lambda place: messages[place][:2])
-        failures: list[PublishUnconfirmedError | None] = [None] * len(messages)
-        for start in range(0, len(order), self._window):
-            indexes = order[start : start + self._window]
-            results = await self._publish([messages[place] for place in indexes])
-            for place, result in zip(indexes, results, strict=True):
-                failures[place] = result
+        failures: list[PublishUnconfirmedError | None] = []
+        for start in range(0, len(messages), self._window):
+            failures += await self._publish(messages[start : start + self._window])
         return failures
 
     def publish_unconfirmed(self, notices: Iterable[OutgoingMessage]) -> None:
@@ -127,15 +105,12 @@ class NoticePublisher:
         self, messages: Sequence[OutgoingMessage]
     ) -> list[PublishUnconfirmedError | None]:
         """Publish one window of notices and wait for RabbitMQ to confirm them all."""
-        if len(messages) >= MIN_BULK_NOTICES:
-            failures = await publish_in_bulk(self._channel, messages, timeout_s=self._timeout_s)
-        else:
-            # The tasks start in this order, and the channel writes their messages in that order.
-            results = await asyncio.gather(
-                *(self._publish_one(self._channel, each, mandatory=True) for each in messages),
-                return_exceptions=True,
-            )
-            failures = [find_publish_failure(result) for result in results]
+        # The tasks start in this order, and the channel writes their messages in that order.
+        results = await asyncio.gather(
+            *(self._publish_one(self._channel, each, mandatory=True) for each in messages),
+            return_exceptions=True,
+        )
+        failures = map(find_publish_failure, results)
         return [
             None if failure is None else _build_unconfirmed_error(message[1], failure)
             for message, failure in zip(messages, failures, strict=True)

@@ -27,7 +27,7 @@ from axis.broker.notices import (
     encode_result,
     parse_notice,
 )
-from axis.broker.publisher import MIN_BULK_NOTICES, NoticePublisher
+from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import (
     DELIVERY_EXCHANGE,
     INTAKE_QUEUE,
@@ -79,10 +79,6 @@ def publisher(channel: Channel, timeout_s: float = 10.0) -> NoticePublisher:
     return NoticePublisher(channel, window=50, timeout_s=timeout_s)
 
 
-#: Numbers of notices that aio-pika and the bulk writer publish.
-both_writers = pytest.mark.parametrize("count", [MIN_BULK_NOTICES - 2, MIN_BULK_NOTICES + 2])
-
-
 async def test_many_notices_are_confirmed_and_taken_in_order(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, consuming):
         bodies = [str(number).encode() for number in range(300)]
@@ -132,10 +128,9 @@ async def test_a_full_queue_refuses_and_keeps_what_it_confirmed(amqp_url: str) -
         await until_depth(publishing, "short", confirmed)
 
 
-async def test_concurrent_publishes_share_a_write_and_keep_their_own_results(amqp_url: str) -> None:
+async def test_concurrent_publishes_keep_their_own_results(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, consuming):
-        sender, writes, put = publisher(publishing), [], publishing.write_queue.put
-        publishing.write_queue.put = lambda frame: writes.append(frame) or put(frame)
+        sender = publisher(publishing)
         queues = [INTAKE_QUEUE if number % 3 else "missing" for number in range(60)]
         calls = [
             asyncio.create_task(sender.publish(b"%d" % number, routing_key=queue))
@@ -144,13 +139,15 @@ async def test_concurrent_publishes_share_a_write_and_keep_their_own_results(amq
         await asyncio.sleep(0)
         calls[1].cancel()
         results = await asyncio.gather(*calls, return_exceptions=True)
-        assert len(writes) == 2
         assert [isinstance(result, PublishUnconfirmedError) for result in results] == [
             queue == "missing" for queue in queues
         ]
-        _, batches = await take(consuming, INTAKE_QUEUE, 40)
-        bodies = [int(taken.body) for batch in batches for taken in batch]
-        assert bodies == [number for number in range(60) if number % 3]
+        # The cancelled publish may have been written. The last notice marks the end.
+        await sender.publish(b"60", routing_key=INTAKE_QUEUE)
+        queue, bodies = await consuming.get_queue(INTAKE_QUEUE), []
+        while 60 not in bodies:
+            bodies.append(int((await queue.get(timeout=None)).body))
+        assert [n for n in bodies if n != 1] == [n for n in range(2, 60) if n % 3] + [60]
 
 
 async def test_each_lane_of_a_system_has_its_own_queue(amqp_url: str) -> None:
@@ -389,7 +386,7 @@ def test_what_is_no_notice_is_named_so(body: bytes) -> None:
     assert caught.value.code == "bus.notice-unreadable"
 
 
-@both_writers
+@pytest.mark.parametrize("count", [14, 60])
 async def test_unwritten_notices_do_not_disturb_later_ones(amqp_url: str, count: int) -> None:
     async with channels(amqp_url) as (publishing, _):
         while not publishing.write_queue.full():
@@ -400,7 +397,7 @@ async def test_unwritten_notices_do_not_disturb_later_ones(amqp_url: str, count:
         assert await publisher(publishing).publish_all(after) == [None] * 60
 
 
-@both_writers
+@pytest.mark.parametrize("count", [14, 60])
 @pytest.mark.parametrize("library", ["axis", "aio-pika", "aiormq"])
 async def test_each_notice_has_its_own_result(amqp_url: str, count: int, library: str) -> None:
     async with channels(amqp_url) as (ours, _), AsyncExitStack() as stack:
@@ -414,7 +411,7 @@ async def test_each_notice_has_its_own_result(amqp_url: str, count: int, library
         assert [answer is None for answer in answers] == [True, False] * (count // 2)
 
 
-@both_writers
+@pytest.mark.parametrize("count", [14, 60])
 async def test_a_closed_channel_fails_every_notice(amqp_url: str, count: int) -> None:
     async with channels(amqp_url) as (publishing, _):
         await publishing.close()
@@ -422,9 +419,9 @@ async def test_a_closed_channel_fails_every_notice(amqp_url: str, count: int) ->
         assert [answer and answer.code for answer in answers] == ["bus.publish-unconfirmed"] * count
 
 
-async def test_both_writers_share_a_channel_and_send_the_same_properties(amqp_url: str) -> None:
+async def test_concurrent_windows_share_a_channel_and_keep_their_order(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, consuming):
-        sizes = random.Random(1).choices([1, 3, MIN_BULK_NOTICES, 40], k=12)
+        sizes = random.Random(1).choices([1, 3, 16, 40], k=12)
         sent = [[b"%d %d" % (call, n) for n in range(size)] for call, size in enumerate(sizes)]
         calls = [[("", INTAKE_QUEUE, body) for body in bodies] for bodies in sent]
         results = await asyncio.gather(*map(publisher(publishing).publish_all, calls))
