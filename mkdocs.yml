@@ -151,6 +151,7 @@ nav:
       - Project:
           - reference/dependencies.md
           - project/changelog.md
+          - project/architecture.md
           - project/contributing.md
           - project/security.md
   - Tiếng Việt:

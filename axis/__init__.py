@@ -1,6 +1,6 @@
 """Receive, validate, record, relay and track official documents.
 
-The table in ``CONTRIBUTING.md`` lists the contents and allowed imports of each folder.
+``ARCHITECTURE.md`` has the map of the code, and the allowed imports of each folder.
 """
 
 from datetime import timedelta, timezone

@@ -14,6 +14,7 @@ CHECKOUT = Path(__file__).parent.parent
 #: Pages outside docs/, and their paths on the site.
 OUTSIDE = {
     "README.md": "project/readme.md",
+    "ARCHITECTURE.md": "project/architecture.md",
     "CHANGELOG.md": "project/changelog.md",
     "CONTRIBUTING.md": "project/contributing.md",
     "SECURITY.md": "project/security.md",

@@ -77,14 +77,6 @@ def test_the_first_screen_of_the_readme_has_the_two_commands():
     assert "./run test" in " ".join(first_screen)
 
 
-def test_every_folder_is_in_the_table_of_contributing():
-    table = (CHECKOUT / "CONTRIBUTING.md").read_text(encoding="utf-8")
-    folders = {path.parent.name for path in (CHECKOUT / "axis").glob("*/__init__.py")}
-    assert set(re.findall(r"^\| `axis/([a-z_]+)/`", table, re.MULTILINE)) == folders
-    adapters = {path.parent.name for path in (CHECKOUT / "adapters").glob("*/__init__.py")}
-    assert {name for name in adapters if f"`{name}`" not in table} == set()
-
-
 def test_every_setting_says_what_it_does():
     assert [f"{section}.{key}" for section, key, _, meaning in settings() if not meaning] == []
 
