@@ -22,10 +22,10 @@ from axis.trust.inspection.inspect import (
     PackageInspection,
     run_inspection,
 )
+from axis.workers.relay.isolation import inspect_or_fail
 from axis.trust.inspection.signature import InspectionOptions
 from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool
 
-log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 ResultT = TypeVar("ResultT")
@@ -105,7 +105,8 @@ class PackageInspectors:
         if self._pool is not None:
             return self._pool.submit_many(bodies, types, steps=steps, urgent=urgent)
         options = self._build_options(types=types)
-        return [_inspect_in_process(body, steps, options) for body in bodies]
+        results = (inspect_or_fail(body, steps, options) for body in bodies)
+        return [result.refusal if isinstance(result, AxisError) else result for result in results]
 
     def warm(self, types: MessageTypeReader) -> None:
         """Start the inspection processes, so that the first packages do not wait for them.
@@ -131,15 +132,3 @@ class PackageInspectors:
             self._pool.close()
         for threads in self._threads.values():
             threads.shutdown()
-
-
-def _inspect_in_process(
-    body: bytes, steps: Sequence[InspectionStep], options: InspectionOptions
-) -> PackageInspection | Refusal:
-    try:
-        return run_inspection(body, steps, options)
-    except AxisError as error:
-        return error.refusal
-    except Exception:  # a bug that one package triggers must not stop the others
-        log.exception("package validation failed with an exception")
-        return AxisError().refusal

@@ -8,6 +8,7 @@ any package within the limits of :mod:`axis.envelope.limits`; they guard against
 from __future__ import annotations
 
 import io
+import logging
 import math
 import multiprocessing
 import os
@@ -42,6 +43,8 @@ from axis.trust.inspection.slots import PrioritySlotPool
 from axis.trust.inspection.wire import decode_inspection_results, encode_inspection_results
 from axis.workers.memory import keep_freed_buffers
 
+log = logging.getLogger(__name__)
+
 _FORKSERVER_CONTEXT: Final = multiprocessing.get_context("forkserver")
 _PRELOAD_MODULES: Final = ["axis.workers.relay.isolation", "axis.trust.signxml_check"]
 _ENVIRONMENT_LOCK: Final = threading.Lock()
@@ -55,7 +58,7 @@ class InspectionBudget:
     cpu_s: int = 2  #: CPU seconds, plus one for each 32 MiB
     wall_s: float = 20.0  #: wall-clock seconds from request to response
     memory_bytes: int = 1024 * 1024 * 1024  #: address space of an inspection process
-    packages: int = 20_000  #: packages after which a process is replaced
+    packages: int = 20_000  #: packages after which a process is replaced, in case it leaks
 
 
 #: signxml takes up to four times as long as the rest of the inspection.
@@ -345,12 +348,26 @@ def _serve_request(pipe: Connection, options: InspectionOptions, budget: Inspect
     # The limit applies to the total CPU time of the process, in whole seconds.
     allowed_s = budget.cpu_s + sum(sizes) // (32 * 1024 * 1024)
     set_cpu_deadline(math.ceil(time.process_time()) + allowed_s)
-    results: list[PackageInspection | AxisError] = []
-    for size in sizes:
-        try:
-            results.append(run_inspection(bodies.read(size), steps, options))
-        except AxisError as error:
-            results.append(copy(error))  # without the traceback, which keeps the package in memory
-        except MemoryError:
-            return b""
+    try:
+        results = [inspect_or_fail(bodies.read(size), steps, options) for size in sizes]
+    except MemoryError:
+        return b""
     return encode_inspection_results(results)
+
+
+def inspect_or_fail(
+    body: bytes, steps: Sequence[InspectionStep], options: InspectionOptions
+) -> PackageInspection | AxisError:
+    """Inspect a package in this process, and return the result or the error.
+
+    A bug becomes an internal error, so that the package is set aside instead of refused.
+    """
+    try:
+        return run_inspection(body, steps, options)
+    except AxisError as error:
+        return copy(error)  # without the traceback, which keeps the package in memory
+    except MemoryError:
+        raise
+    except Exception:
+        log.exception("package validation failed with an exception")
+        return AxisError()

@@ -52,6 +52,7 @@ BOMBS = {
     b"spin": lambda: all(True for _ in iter(int, 1)),
     b"fat": lambda: bytearray(3 << 30),
     b"die": lambda: os.kill(os.getpid(), signal.SIGSEGV),
+    b"bug": lambda: {}["missing"],
     b"leave": lambda: os._exit(0),
 }
 
@@ -141,6 +142,15 @@ def test_each_way_to_end_an_examiner_is_a_refusal_of_that_package(
     assert isinstance(answer, Refusal)
     assert (answer.code, answer.facts["reason"]) == ("examine.resource-limit", reason)
     assert isinstance(armed.submit(signed), PackageInspection)  # there is a fresh examiner
+
+
+def test_a_bug_of_the_axis_is_an_internal_error_and_not_a_refusal(
+    armed: InspectionProcessPool, signed: bytes
+) -> None:
+    with pytest.raises(AxisError) as caught:
+        armed.submit(b"bug")
+    assert caught.value.code == AxisError.code
+    assert isinstance(armed.submit(signed), PackageInspection)
 
 
 @pytest.mark.parametrize("lie", [b"pickle", b"many", b"other"])
