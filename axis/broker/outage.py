@@ -6,6 +6,7 @@ import asyncio
 import logging
 import secrets
 from collections.abc import Awaitable, Callable
+from time import monotonic
 from typing import Final
 
 from axis.errors import AxisError, FaultCategory
@@ -15,6 +16,8 @@ log = logging.getLogger(__name__)
 
 RECONNECT_INITIAL_S: Final = 0.5
 RECONNECT_MAX_S: Final = 15.0
+#: A session that lasts this long has recovered, so its next failure is a new outage.
+_RECOVERED_AFTER_S: Final = 60.0
 
 
 async def run_with_reconnect(
@@ -29,12 +32,14 @@ async def run_with_reconnect(
     """
     pause_s = RECONNECT_INITIAL_S
     while not stop.is_set():
+        began = monotonic()
         try:
             await session(stop)
-            pause_s = RECONNECT_INITIAL_S
         except AxisError as error:
             if error.fault is not FaultCategory.OUTAGE:
                 raise
+            if monotonic() - began > _RECOVERED_AFTER_S:
+                pause_s = RECONNECT_INITIAL_S
             note_failure(error, retry_s=pause_s)
             log.warning("waiting", extra={"code": error.code, "facts": dict(error.facts)})
             await sleep_unless_stopped(stop, add_jitter(pause_s))

@@ -336,6 +336,8 @@ class RelayPipeline:
                 else:
                     log.warning("could not notify a recipient", extra={"facts": dict(error.facts)})
             await _retry_on_database_outage(partial(self._mark_offered, offered))
+        if self.publisher.is_closed:  # nothing else would notice that replies are being lost
+            raise BusUnavailableError(reason="the publishing channel is closed")
 
     def _mark_offered(self, offered: Sequence[UUID]) -> None:
         """Record that the queues have these notices, so that the scheduler does not repeat them."""

@@ -9,13 +9,13 @@ from uuid import UUID
 
 import pytest
 
-from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, get_delay_queue
+from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, get_delay_queue, get_system_queue
 from axis.delivery.transport.lanes import PriorityLane
 from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction
 from axis.store.pending_packages import PendingPackage, list_pending_packages
-from axis.workers.relay import pipeline
-from tests.support.documents import G22, document, package
+from axis.workers.relay import pipeline, worker
+from tests.support.documents import G22, H41, document, package
 from tests.support.installation import Installation
 from tests.support.queues import queue_depth, until_depth
 
@@ -166,3 +166,24 @@ async def test_a_batch_is_stored_before_its_transaction_begins(
             assert (await axis.verdict(package_id)).accepted
     assert steps == ["put_all", "put_all", "commit_batch", "commit_batch"] * (len(steps) // 4)
     assert axis.count("package") == axis.count("delivery") == 3
+
+
+async def test_a_relay_that_loses_only_its_publishing_channel_reconnects_and_notifies(
+    axis_on_postgresql: Installation, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    axis, channels, real = axis_on_postgresql, [], worker.NoticePublisher
+    monkeypatch.setattr(
+        worker, "NoticePublisher", lambda c, **rest: channels.append(c) or real(c, **rest)
+    )
+    queue = get_system_queue("nghean", PriorityLane.NORMAL)
+    async with axis.running():
+        for number in (1, 2):
+            letter = axis.sign(G22, package(document(number, to=(H41,))))
+            await axis.verdict((await axis.submit(letter, system="vpcp")).package_id)
+            await until_depth(axis, queue, number)
+            if number == 1:
+                async with asyncio.timeout(60):
+                    while not axis.outcomes:  # the first batch is acknowledged
+                        await asyncio.sleep(0.02)
+                await channels[0].close()
+    assert len(channels) == 2

@@ -29,6 +29,8 @@ class InMemoryBroker:
 
     # --- interface of the publisher ---
 
+    is_closed = False
+
     async def publish(self, body: bytes, *, routing_key: str, exchange: str = "") -> None:
         """Publish one notice.
 
