@@ -139,7 +139,7 @@ class BatchConsumer:
                 if self._current_prefetch == 1:
                     yield [first]
                 else:
-                    await self._postpone(first)
+                    await self._hold_back(first)
                 continue
             if self._current_prefetch < self._prefetch and self._subscription is not None:
                 await self._consume(self._prefetch)
@@ -153,15 +153,15 @@ class BatchConsumer:
                 if more is None:
                     break
                 if more.tries > MAX_BATCHED_REDELIVERIES:
-                    await self._postpone(more)
+                    await self._hold_back(more)
                 else:
                     batch.append(more)
             was_lone = len(batch) == 1
             yield batch
             requested_at = clock()
 
-    async def _postpone(self, suspect: ConsumedMessage) -> None:
-        """Postpone a possible poison message until all other messages are processed.
+    async def _hold_back(self, suspect: ConsumedMessage) -> None:
+        """Hold a possible poison message in memory until all other messages are processed.
 
         No further messages are consumed until then.
         """

@@ -8,11 +8,11 @@ import builtins
 import json
 import os
 import shutil
-import sys
 from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 
@@ -48,10 +48,14 @@ def _import(name, globals=None, *more, _original=builtins.__import__, **options)
 
 def _adapt_server() -> None:
     builtins.__import__ = _import
-    # The relay of the fixtures inspects packages in its own process.
-    sys.modules["axis.workers.relay.isolation"] = SimpleNamespace(
-        InspectionBudget=None, InspectionProcessPool=None
-    )
+    # The relay of the fixtures inspects packages in its own process, and needs no fork server.
+    with (
+        patch("multiprocessing.get_context"),
+        patch("multiprocessing.forkserver", create=True),
+        patch("multiprocessing.connection.Connection", create=True),
+        patch("multiprocessing.context.ForkServerProcess", create=True),
+    ):
+        import_module("axis.workers.relay.isolation")
     import_module("axis.store.lock").os = SimpleNamespace(**vars(os), O_CLOEXEC=os.O_NOINHERIT)
     disk = import_module("axis.store.bodies.disk")
     disk._NEW_FILE_FLAGS |= os.O_BINARY

@@ -10,8 +10,7 @@ The first matching rule decides. A rule is a line of text::
 ``under=CODE`` (that office and all below it), each negated by a leading ``!``. If no rule matches,
 the message is allowed. The actions of edXML packages are ``new``, ``recall``, ``update``,
 ``replace`` and ``status``; other messages are named by type, such as ``type=dossier``. The policy
-adds to the checks that always apply: a system sends only for its own offices, and a certificate is
-valid only for the offices it is bound to.
+adds to the checks of :mod:`axis.delivery.admission.signer`, and cannot relax them.
 """
 
 from __future__ import annotations

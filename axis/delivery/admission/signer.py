@@ -1,4 +1,8 @@
-"""Check that the submitting system, the signing certificate and ``From`` belong to one office."""
+"""Check that the submitting system, the signing certificate and ``From`` belong to one office.
+
+A package that its system's policy accepts as unsigned has no certificate to check. The Portal API
+checks the right to send dossiers itself.
+"""
 
 from __future__ import annotations
 

@@ -88,7 +88,8 @@ def commit_batch(
 ) -> RecordedBatch:
     """Record a batch of validated packages in one transaction.
 
-    An accepted package stays accepted, whatever the new verdict is.
+    An accepted package stays accepted. If it is submitted again and is no longer valid, only that
+    resubmission is refused.
 
     A refusal is final until the same bytes are sent again, because the cause (directory,
     certificates, trust files, an earlier package) may have been corrected since. If the package

@@ -23,7 +23,7 @@ def validate_submission(
     reference: ReferenceData,
     clock: Callable[[], datetime],
 ) -> ValidatedPackage:
-    """Return the verdict on a package. Nothing is recorded, so a crash here leaves no trace of it.
+    """Return the verdict on a package. The verdict is only in memory until the relay records it.
 
     ``run_isolated`` passes the package through the given functions in a process with resource
     limits, because they read untrusted bytes. Each gets the result of the previous one.
@@ -34,14 +34,15 @@ def validate_submission(
     inspection = run_isolated(
         parsing.parse_xml,  # 1. Parse.
         schema.validate_envelope,  # 2. Validate against the schema.
-        signature.verify_signature,  # 3. Verify the signature.
+        signature.verify_signature,  # 3. Verify the signature. Step 4 acts on a failure.
         inspect.screen_attachments,  # This also turns the tree into plain values.
     )
     if isinstance(inspection, Refusal):
         return ValidatedPackage(notice=notice, inspection=None, admission=None, refusal=inspection)
     context = _build_context(notice, find_uploads(inspection), reference, clock())
     try:
-        # 4. Check the signer: the certificate and the submitting system act for the sender.
+        # 4. Check the signer: the signature meets the policy of the submitting system, and that
+        #    system and the certificate act for the sender.
         sender = signer.check_signer(inspection, context)
         # 5. Route: find the office and the system behind each address.
         routing = routes.route_package(inspection.envelope, sender.office_id, context)

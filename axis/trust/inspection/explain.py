@@ -1,7 +1,7 @@
 """Inspect a package and report each step, for vendors who debug their software.
 
-The steps use the same functions as the relay, in the same order; a pinned certificate or a set of
-trust anchors replaces the certificate registry.
+The steps make the relay's checks of a strictly signed envelope, in the same order. A pinned
+certificate or a set of trust anchors replaces the certificate registry.
 """
 
 from __future__ import annotations

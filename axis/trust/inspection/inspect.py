@@ -23,12 +23,16 @@ from axis.envelope.screening import screen_package
 from axis.envelope.values import CustomMessage, Envelope
 from axis.errors import AxisError, FaultCategory
 from axis.trust.errors import UNKNOWN_SIGNER_CODES
-from axis.trust.inspection.signature import InspectionOptions, SignedPackage, verify_signature
+from axis.trust.inspection.signature import (
+    InspectionOptions,
+    SignatureVerification,
+    verify_signature,
+)
 from axis.trust.legacy import build_unsigned_result
 from axis.trust.values import SignatureWeakness, VerifiedSignature
 
 #: A module-level function that takes the result of the previous step, or a package's bytes.
-InspectionStep = Callable[[Any, InspectionOptions], Any]
+PackageStep = Callable[[Any, InspectionOptions], Any]
 
 
 class PackageInspection(msgspec.Struct, frozen=True, kw_only=True):
@@ -87,7 +91,9 @@ class PackageInspection(msgspec.Struct, frozen=True, kw_only=True):
         return self.discard_signature(cause)
 
 
-def screen_attachments(signed: SignedPackage, _options: InspectionOptions) -> PackageInspection:
+def screen_attachments(
+    signed: SignatureVerification, _options: InspectionOptions
+) -> PackageInspection:
     """Look for executable content in a package's attachments, and complete its inspection."""
     package = signed.package
     return PackageInspection(
@@ -99,12 +105,12 @@ def screen_attachments(signed: SignedPackage, _options: InspectionOptions) -> Pa
     )
 
 
-#: The steps for callers that only inspect, such as the client library.
+#: The same steps for callers that only inspect, such as the client library. A test compares them.
 ALL_STEPS: Final = (parse_xml, validate_envelope, verify_signature, screen_attachments)
 
 
 def run_inspection(
-    body: bytes, steps: Sequence[InspectionStep], options: InspectionOptions
+    body: bytes, steps: Sequence[PackageStep], options: InspectionOptions
 ) -> PackageInspection:
     """Pass a package through the steps, each of which gets the result of the previous one.
 

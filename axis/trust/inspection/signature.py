@@ -29,7 +29,7 @@ class InspectionOptions(ParsingOptions, frozen=True, kw_only=True):
     signxml: bool  #: also verify with signxml
 
 
-class SignedPackage(NamedTuple):
+class SignatureVerification(NamedTuple):
     """A parsed package with the result of verifying its signature."""
 
     package: ParsedPackage
@@ -37,7 +37,7 @@ class SignedPackage(NamedTuple):
     weak: VerifiedSignature | None = None  #: by the legacy rules, if the strict ones fail
 
 
-def verify_signature(package: ParsedPackage, options: InspectionOptions) -> SignedPackage:
+def verify_signature(package: ParsedPackage, options: InspectionOptions) -> SignatureVerification:
     """Verify a package's signature.
 
     A failure is returned instead of raised, because the sender's signature policy may still accept
@@ -53,34 +53,35 @@ def verify_signature(package: ParsedPackage, options: InspectionOptions) -> Sign
         # The copy has no traceback, which would keep the package in memory.
         return _verify_by_legacy_rules(package, copy(error))
     if not options.signxml:
-        return SignedPackage(package, signature)
-    # signxml has the last word, and the legacy rules cannot overrule it.
+        return SignatureVerification(package, signature)
+    # signxml can veto the signature, and the legacy rules cannot overrule it. If it cannot check
+    # the signature, the outcome says why.
     from axis.trust.signxml_check import check_with_signxml  # only the verifying process loads it
 
     try:
         outcome = check_with_signxml(package.body, signature)
     except AxisError as error:
-        return SignedPackage(package, copy(error))
-    return SignedPackage(package, replace(signature, signxml=outcome))
+        return SignatureVerification(package, copy(error))
+    return SignatureVerification(package, replace(signature, signxml=outcome))
 
 
-def _verify_by_legacy_rules(package: ParsedPackage, error: AxisError) -> SignedPackage:
+def _verify_by_legacy_rules(package: ParsedPackage, error: AxisError) -> SignatureVerification:
     """Find out what a package proves whose signature has failed the strict rules with ``error``."""
     envelope = package.envelope
     if isinstance(envelope, CustomMessage):
         # No legacy system signs other message types weakly, but a type may allow no signature.
         if envelope.may_be_unsigned and isinstance(error, UnsignedPackageError):
             unsigned = AxisError("type.unsigned", type=envelope.type)
-            return SignedPackage(package, unsigned, build_unsigned_result())
-        return SignedPackage(package, error)
+            return SignatureVerification(package, unsigned, build_unsigned_result())
+        return SignatureVerification(package, error)
     try:
         # The legacy rules use other canonicalizations, so they need the whole tree.
         weak = verify_legacy_signature(parse_tree(package.body))
     except UnsignedPackageError:
         weak = build_unsigned_result()
     except AxisError as legacy_error:
-        return SignedPackage(package, copy(_choose_cause(error, legacy_error)))
-    return SignedPackage(package, error, weak)
+        return SignatureVerification(package, copy(_choose_cause(error, legacy_error)))
+    return SignatureVerification(package, error, weak)
 
 
 def _choose_cause(strict: AxisError, legacy: AxisError) -> AxisError:

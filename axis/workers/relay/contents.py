@@ -12,12 +12,13 @@ from axis.errors import AxisError, Refusal
 from axis.services.packages.intake import store_carried_bodies
 from axis.store.bodies import BodyStore
 from axis.store.bodies.errors import BodyStoreFullError
-from axis.trust.inspection.inspect import InspectionStep, PackageInspection
+from axis.trust.inspection.inspect import PackageInspection, PackageStep
 from axis.workers.relay.inspectors import PackageInspectors
 
 T = TypeVar("T")
 
 #: Maximum number of packages and of bytes that are sent to an inspection process together.
+#: A group shares the time limit of one package, and is repeated one by one after a crash.
 MAX_GROUP_PACKAGES = 25
 MAX_GROUP_BYTES = 1024 * 1024
 
@@ -48,7 +49,7 @@ class PackageContents:
         return notice.content or self.bodies.read(bytes.fromhex(notice.digest))
 
     def inspect(
-        self, notices: Sequence[IntakeNotice], types: MessageTypeReader, *steps: InspectionStep
+        self, notices: Sequence[IntakeNotice], types: MessageTypeReader, *steps: PackageStep
     ) -> list[PackageInspection | Refusal | Exception]:
         """Pass packages through the steps in one inspection process.
 

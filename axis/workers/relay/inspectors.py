@@ -6,7 +6,6 @@ circular to every commune or many large documents.
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -18,14 +17,11 @@ from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
 from axis.errors import AxisError, Refusal
 from axis.trust.inspection.inspect import (
     ALL_STEPS,
-    InspectionStep,
     PackageInspection,
-    run_inspection,
+    PackageStep,
 )
-from axis.workers.relay.isolation import inspect_or_fail
 from axis.trust.inspection.signature import InspectionOptions
-from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool
-
+from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool, inspect_or_fail
 
 T = TypeVar("T")
 ResultT = TypeVar("ResultT")
@@ -88,7 +84,7 @@ class PackageInspectors:
         bodies: Sequence[bytes],
         types: MessageTypeReader = EDXML_ONLY_READER,
         *,
-        steps: Sequence[InspectionStep] = ALL_STEPS,
+        steps: Sequence[PackageStep] = ALL_STEPS,
         urgent: bool = False,
     ) -> list[PackageInspection | Refusal]:
         """Pass packages through the steps, and return a result or a refusal for each.

@@ -34,8 +34,8 @@ from axis.errors import AxisError, FaultCategory, Refusal
 from axis.resource_limits import limit_parser_process, set_cpu_deadline
 from axis.trust.inspection.inspect import (
     ALL_STEPS,
-    InspectionStep,
     PackageInspection,
+    PackageStep,
     run_inspection,
 )
 from axis.trust.inspection.signature import InspectionOptions
@@ -118,7 +118,7 @@ class InspectionProcessPool:
         bodies: Sequence[bytes],
         types: MessageTypeReader = EDXML_ONLY_READER,
         *,
-        steps: Sequence[InspectionStep] = ALL_STEPS,
+        steps: Sequence[PackageStep] = ALL_STEPS,
         urgent: bool = False,
     ) -> list[PackageInspection | Refusal]:
         """Pass packages through the steps in one process, and return the results in order.
@@ -147,7 +147,7 @@ class InspectionProcessPool:
         self,
         bodies: Sequence[bytes],
         types: MessageTypeReader,
-        steps: Sequence[InspectionStep],
+        steps: Sequence[PackageStep],
         urgent: bool,
         *,
         in_new_process: bool,
@@ -272,7 +272,7 @@ class _InspectionProcess:
         return self._left <= 0
 
     def inspect(
-        self, bodies: Sequence[bytes], steps: Sequence[InspectionStep]
+        self, bodies: Sequence[bytes], steps: Sequence[PackageStep]
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         """Inspect packages in the subprocess. If the process dies, return the reason instead."""
         self._left -= len(bodies)
@@ -356,7 +356,7 @@ def _serve_request(pipe: Connection, options: InspectionOptions, budget: Inspect
 
 
 def inspect_or_fail(
-    body: bytes, steps: Sequence[InspectionStep], options: InspectionOptions
+    body: bytes, steps: Sequence[PackageStep], options: InspectionOptions
 ) -> PackageInspection | AxisError:
     """Inspect a package in this process, and return the result or the error.
 

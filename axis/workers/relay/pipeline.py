@@ -53,7 +53,7 @@ from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.notary_signal import wake_notary
 from axis.store.pending_packages import mark_packages_set_aside
-from axis.trust.inspection.inspect import InspectionStep, PackageInspection
+from axis.trust.inspection.inspect import PackageInspection, PackageStep
 from axis.workers.relay.batches import BatchOutcome, SetAsidePackage, ValidatedBatch
 from axis.workers.relay.contents import PackageContents, group_notices
 from axis.workers.relay.inspectors import PackageInspectors
@@ -164,10 +164,11 @@ class RelayPipeline:
         self, notices: Sequence[IntakeNotice], reference: ReferenceData, stages: StageTimer
     ) -> list[ValidatedPackage | Exception]:
         """Return the verdict on each package, or the error that prevents one."""
-        # The first package takes the whole group to the inspection process.
+        # Validation is written for one package, but a group travels to the inspection process
+        # together. The first package sends the group, and the others find their results here.
         inspect_group = cache(partial(self.contents.inspect, notices, reference.types))
 
-        def run_isolated(index: int, *steps: InspectionStep) -> PackageInspection | Refusal:
+        def run_isolated(index: int, *steps: PackageStep) -> PackageInspection | Refusal:
             if not notices[index].stored:
                 return refuse_oversized_package(notices[index], reference)
             with stages.stage("examine"):
