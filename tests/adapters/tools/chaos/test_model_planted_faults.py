@@ -22,7 +22,7 @@ from axis.delivery.transport import states
 from axis.delivery.transport.states import DeliveryEvent, DeliveryState
 from axis.services.deliveries import due, mailbox
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
-from axis.services.packages import urgency, validation
+from axis.services.packages import urgency, verdicts
 from axis.services.reports import task_loading
 from axis.store import delivery_changes, documents, webhooks
 from axis.store.deliveries import OPEN_STATE_VALUES
@@ -124,7 +124,7 @@ def a_number_matches_the_documents_of_every_year(patch):
 
 @planted("dossier", DeliveryInvariant.ABLE_TO_ACT)
 def a_successor_inherits_nothing(patch):
-    patch.setattr(validation, "find_inherited_offices", lambda *_a, **_words: frozenset())
+    patch.setattr(verdicts, "find_inherited_offices", lambda *_a, **_words: frozenset())
 
 
 @planted("division", DeliveryInvariant.RIGHT_OFFICE)

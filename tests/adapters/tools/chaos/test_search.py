@@ -193,7 +193,7 @@ def never_release_updates(patch):
 
 
 def forget_predecessors(patch):
-    name = "axis.services.packages.validation.find_inherited_offices"
+    name = "axis.services.packages.verdicts.find_inherited_offices"
     patch.setattr(name, lambda *_, **__: frozenset())
 
 
