@@ -10,7 +10,7 @@ import hashlib
 import os
 import secrets
 import tempfile
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import IO, Final
@@ -161,6 +161,16 @@ class DiskBodyStore:
         if got != digest:
             raise BodyCorruptError(digest=digest.hex(), got=got.hex())
         return body
+
+    def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
+        """Read several bodies, returning either the content or the error for each."""
+        results: list[bytes | AxisError] = []
+        for digest in digests:
+            try:
+                results.append(self.read(digest))
+            except AxisError as error:
+                results.append(error)
+        return results
 
     def stream(self, digest: bytes, *, start: int = 0, verify: bool = True) -> Iterator[bytes]:
         """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.

@@ -13,7 +13,7 @@ from __future__ import annotations
 import hashlib
 import tempfile
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
@@ -42,8 +42,8 @@ INCOMING_FOLDER: Final = "incoming"
 #: Larger bodies are uploaded in parts of this size.
 MULTIPART_CHUNK_BYTES: Final = 8 * 1024 * 1024
 _MAX_UPLOAD_CONCURRENCY: Final = 4
-#: The number of bodies that are stored in parallel, because the service has a high latency.
-_TRANSFER_THREADS: Final = 8
+#: The number of bodies that are read in parallel, because the service has a high latency.
+_READER_THREADS: Final = 8
 #: An object older than this is rewritten when the same bytes arrive again, so that its new
 #: modification time protects it from a running purge.
 _REWRITE_AFTER_S: Final = 3600.0
@@ -93,7 +93,7 @@ class S3BodyStore:
         self.root = root
         self.room = DiskSpaceGuard(root, least_free)
         self._wall = wall
-        self._transfers = ThreadPoolExecutor(_TRANSFER_THREADS, thread_name_prefix="bodies")
+        self._transfers = ThreadPoolExecutor(_READER_THREADS, thread_name_prefix="bodies")
         with translate_disk_errors():
             (root / INCOMING_FOLDER).mkdir(parents=True, exist_ok=True)
 
@@ -158,6 +158,18 @@ class S3BodyStore:
         if got != digest:
             raise BodyCorruptError(digest=digest.hex(), got=got.hex())
         return body
+
+    def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
+        """Read several bodies in parallel, returning either the content or the error for each."""
+        if len(digests) < 2:
+            return [self._read_or_error(digest) for digest in digests]
+        return list(self._transfers.map(self._read_or_error, digests))
+
+    def _read_or_error(self, digest: bytes) -> bytes | AxisError:
+        try:
+            return self.read(digest)
+        except AxisError as error:
+            return error
 
     def stream(self, digest: bytes, *, start: int = 0, verify: bool = True) -> Iterator[bytes]:
         """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.

@@ -7,7 +7,7 @@ under the SHA-256 of its bytes, and reading it raises an error if they have chan
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,6 +15,7 @@ from types import TracebackType
 from typing import Final, Protocol, Self
 from uuid import UUID
 
+from axis.errors import AxisError
 from axis.store.bodies.disk_space import DiskSpaceGuard
 from axis.store.bodies.errors import BodyCorruptError, BodyMissingError
 
@@ -192,6 +193,12 @@ class BodyStore(Protocol):
             BodyMissingError: the body is not in the store.
             BodyCorruptError: the bytes do not match the digest.
             BodyStoreFullError: the store is unavailable.
+        """
+
+    def read_each(self, digests: Sequence[bytes]) -> list[bytes | AxisError]:
+        """Read several bodies, returning either the content or the error for each.
+
+        Each body is verified as in :meth:`read`.
         """
 
     def stream(self, digest: bytes, *, start: int = 0, verify: bool = True) -> Iterator[bytes]:

@@ -56,11 +56,23 @@ class PackageContents:
         The result is an exception if the package cannot be read, or cannot be inspected now.
         """
 
-        def inspect_all(group: Sequence[IntakeNotice]) -> list[PackageInspection | Refusal]:
-            bodies = [self.read(notice) for notice in group]
-            return self.inspectors.inspect_packages(bodies, types, steps=steps, urgent=self.urgent)
+        def inspect_all(
+            group: Sequence[IntakeNotice],
+        ) -> list[PackageInspection | Refusal | AxisError]:
+            bodies = self._read_group(group)
+            readable = [body for body in bodies if isinstance(body, bytes)]
+            results = iter(
+                self.inspectors.inspect_packages(readable, types, steps=steps, urgent=self.urgent)
+            )
+            return [next(results) if isinstance(body, bytes) else body for body in bodies]
 
         return _attribute_errors(inspect_all, notices)
+
+    def _read_group(self, notices: Sequence[IntakeNotice]) -> list[bytes | AxisError]:
+        # S3 serves a group in parallel, so that its latencies and timeouts do not add up.
+        digests = [bytes.fromhex(notice.digest) for notice in notices if not notice.content]
+        stored = iter(self.bodies.read_each(digests))
+        return [notice.content or next(stored) for notice in notices]
 
 
 def _attribute_errors(

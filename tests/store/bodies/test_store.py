@@ -51,7 +51,7 @@ def test_a_batch_is_stored_like_single_bodies(bodies: BodyStore) -> None:
     batch = {hashlib.sha256(body).digest(): body for body in (b"known", b"new", b"")}
     bodies.put(b"known")
     bodies.put_all(batch)
-    assert list(map(bodies.read, batch)) == list(batch.values())
+    assert bodies.read_each(list(batch)) == list(batch.values())
     assert not list(bodies.root.glob("incoming/*"))
 
 
@@ -79,6 +79,14 @@ def test_a_large_body_is_read_from_any_place_in_small_pieces(bodies: BodyStore) 
     with bodies.create_writer() as writer:
         writer.write(LARGE)
         assert writer.commit().digest == digest
+
+
+def test_many_bodies_are_read_in_one_go_and_what_is_missing_is_named(bodies: BodyStore) -> None:
+    digests = [bodies.put(b"%d" % number).digest for number in range(3)]
+    first, absent, *rest = bodies.read_each([digests[0], NEVER, *digests[1:]])
+    assert [first, *rest] == [b"0", b"1", b"2"]
+    assert isinstance(absent, BodyMissingError)
+    assert bodies.read_each([]) == []
 
 
 def test_a_writer_that_is_left_before_its_end_leaves_nothing(bodies: BodyStore) -> None:

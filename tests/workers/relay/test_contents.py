@@ -14,6 +14,7 @@ from axis.envelope.limits import PackageLimits
 from axis.envelope.package import EDXML_ONLY_READER
 from axis.errors import AxisError
 from axis.store.bodies import DiskBodyStore
+from axis.store.bodies.errors import BodyStoreFullError
 from axis.trust.inspection.inspect import ALL_STEPS
 from axis.workers.relay.contents import (
     MAX_GROUP_BYTES,
@@ -79,6 +80,24 @@ def test_a_swapped_extended_or_missing_file_is_never_inspected(contents):
     extended.write_bytes(extended.read_bytes() + b"\n")
     missing.unlink()
     assert inspect(contents, notices) == ["1", "body.corrupt", "body.corrupt", "body.missing"]
+
+
+def test_a_failing_store_is_asked_once_for_a_group_and_hits_only_its_packages(
+    contents, monkeypatch
+):
+    ways = ("stored", "carried", "stored")
+    notices = [announce(contents, number, how) for number, how in enumerate(ways, 1)]
+    requests = []
+
+    def time_out(digests):
+        requests.append(len(digests))
+        return [BodyStoreFullError(reason="timed out")] * len(digests)
+
+    monkeypatch.setattr(contents.bodies, "read_each", time_out)
+    unavailable = BodyStoreFullError.code
+    assert inspect(contents, notices) == [unavailable, "2", unavailable]
+    assert inspect(contents, notices[:1]) == [unavailable]
+    assert requests == [2, 1]
 
 
 def test_carried_content_must_have_its_digest(contents):
