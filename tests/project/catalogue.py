@@ -329,13 +329,15 @@ def renewed(known: Catalog) -> Catalog:
     for (key, context), place in collect_texts().items():
         before = known.get(key if isinstance(key, str) else key[0], context or None)
         empty = ("",) if isinstance(key, tuple) else ""
-        fresh.add(
+        message = fresh.add(
             key,
             before.string if before else empty,
             flags=["fuzzy"] if before and before.fuzzy else [],
             auto_comments=[place],
             context=context or None,
         )
+        if "% " in key:  # Babel takes "50% of" for a placeholder, and other tools then reject it
+            message.flags.discard("python-format")
     return fresh
 
 

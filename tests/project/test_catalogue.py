@@ -9,6 +9,8 @@ import re
 from string import Formatter
 
 import pytest
+from babel.messages.catalog import Catalog
+from babel.messages.mofile import write_mo
 
 from axis import translations
 from axis.bilingual import BilingualText, localize
@@ -85,6 +87,17 @@ def test_every_text_is_looked_up_as_gettext_would_do():
             expected = reference.pgettext(context, text) if context else reference.gettext(text)
             assert localize(text, context=context) == BilingualText(en=text, vi=expected)
     assert localize("").vi == ""
+
+
+def test_a_catalogue_from_another_compiler_may_have_plural_forms(monkeypatch):
+    compiled = Catalog(locale="vi")
+    compiled.add(("a file", "some files"), ("tệp",))
+    compiled.add("an office", "cơ quan")
+    write_mo(file := io.BytesIO(), compiled)
+    monkeypatch.setattr(translations, "_load_catalogue", file.getvalue)
+    texts = ("an office", "some files", "zone")
+    find_uncached = translations.find_translation.__wrapped__
+    assert list(map(find_uncached, texts)) == ["cơ quan", "some files", "zone"]
 
 
 def test_an_entry_that_awaits_a_translator_keeps_its_mark_and_is_not_compiled():
