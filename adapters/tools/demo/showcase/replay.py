@@ -57,7 +57,9 @@ class ReplayedAxis:
         self._reference = ReferenceDataCache(
             engine, limits=limits, trust=open_trust_folder(settings)
         )
-        self._inspectors = PackageInspectors(processes=0, limits=limits, second_opinion=False)
+        self._inspectors = PackageInspectors(
+            processes=0, limits=limits, second_opinion=False, signxml=settings.trust.require_signxml
+        )
         self._checker = SignatureChecker(
             engine=engine,
             settings=settings,
