@@ -26,7 +26,7 @@ PACKAGES = {
         f"axis_client-{__version__}-py3-none-any.whl",
         (
             r"(adapters/client|axis_client|axis/(delivery|directory|envelope|formats|ledger|trust)|xsd)/.*(?<!\.pyc)"
-            r"|(axis|axis_client-.*\.dist-info)/[^/]+"
+            r"|(axis|axis_client-.*\.dist-info)/[^/]+|axis/locale/vi/LC_MESSAGES/axis\.mo"
         ),
     ),
     "java": (f"axis-client-{__version__}.jar", r"axis/client/.*\.class|META-INF/.*"),

@@ -11,7 +11,7 @@ from adapters.peer import forwarding, process, progress
 from adapters.tools.chaos.model.invariants import WEBHOOK_INVARIANT
 from adapters.tools.chaos.model.permutations import ExplorationResult, explore_scenario
 from adapters.tools.chaos.model.scenarios import SCENARIOS
-from axis.delivery.admission import admit, routes
+from axis.delivery.admission import routes
 from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.matching import references, statuses
 from axis.delivery.model.status_rules import StatusEffect
@@ -129,7 +129,7 @@ def a_successor_inherits_nothing(patch):
 
 @planted("division", DeliveryInvariant.RIGHT_OFFICE)
 def the_rules_of_a_divided_office_are_ignored(patch):
-    patch.setattr(admit, "get_document_type", lambda _envelope: None)
+    patch.setattr(routes, "get_document_type", lambda _envelope: None)
 
 
 @planted("urgent recall", DeliveryInvariant.RECALL_STOPS)
