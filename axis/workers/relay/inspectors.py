@@ -21,7 +21,7 @@ from axis.trust.inspection.inspect import (
     PackageStep,
 )
 from axis.trust.inspection.signature import InspectionOptions
-from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool, inspect_or_fail
+from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool, inspect_group
 
 T = TypeVar("T")
 ResultT = TypeVar("ResultT")
@@ -101,7 +101,7 @@ class PackageInspectors:
         if self._pool is not None:
             return self._pool.submit_many(bodies, types, steps=steps, urgent=urgent)
         options = self._build_options(types=types)
-        results = (inspect_or_fail(body, steps, options) for body in bodies)
+        results = inspect_group(bodies, steps, options)
         return [result.refusal if isinstance(result, AxisError) else result for result in results]
 
     def warm(self, types: MessageTypeReader) -> None:
