@@ -167,7 +167,8 @@ def list_rest_fields(console, call):
             options = {"params": given["query"], "headers": given["header"]}
             return call(method, f"/v1{path}", content=json.dumps(body), **options)
 
-        example, name = content.get("example"), operation["operationId"]
+        examples = [each["value"] for each in content.get("examples", {}).values()]
+        example, name = next(iter(examples), content.get("example")), operation["operationId"]
         status = send(example).status_code
         assert status not in (401, 403), name
         assert status == 200 or name != "composePackage"
