@@ -46,6 +46,8 @@ INSTALLATIONS = [
     pytest.param(("a0322d0", "postgresql"), id="a0322d0-postgresql"),
     pytest.param(("21511fd", "sqlite"), id="21511fd-sqlite"),
     pytest.param(("21511fd", "postgresql"), id="21511fd-postgresql"),
+    pytest.param(("ff58e70", "sqlite"), id="ff58e70-sqlite"),
+    pytest.param(("ff58e70", "postgresql"), id="ff58e70-postgresql"),
 ]
 PRESERVED = (
     "select id, system_id, digest, accepted, document_id, sign from package order by id",

@@ -19,7 +19,7 @@ from axis.store.migrate import (
 )
 from tests.support.ports import REFUSING
 
-LAST_RELEASE = "0044_installation_records"
+LAST_RELEASE = "0053_hide_passwords"
 
 
 @pytest.fixture(params=["sqlite", "postgresql"])
