@@ -23,6 +23,7 @@ from axis.delivery.transport.causes import (
     UNKNOWN_RECEPTION_CAUSE,
     VXP_LINK_DOOR,
 )
+from axis.delivery.transport.routing import NO_ROUTING_FACTS, resolve_delivery_address
 from axis.delivery.transport.states import ABANDONED_STATES, UNDELIVERED_STATES, DeliveryState
 
 _FATES: Final = {
@@ -88,6 +89,7 @@ class AttemptReader:
             entered_at=(fate is Fate.SUPERSEDED and delivery.fetched_at) or delivery.routed_at,
             fetched_at=delivery.fetched_at,
             may_be_held=(may_be_held or self.is_in_doubt(delivery)) and not is_returned,
+            fetched_by=self._find_earlier_fetcher(delivery),
             is_returned=is_returned,
             is_replaced=any(
                 (request.kind, request.outcome) == (ChangeKind.REPLACE, ChangeOutcome.AGREED)
@@ -101,6 +103,14 @@ class AttemptReader:
             or package.door == VXP_LINK_DOOR
             or delivery.held_reason in LINK_CAUSES,
         )
+
+    def _find_earlier_fetcher(self, delivery: Delivery) -> str | None:
+        """Return the office that fetched a delivery before it entered its present mailbox."""
+        at = delivery.fetched_at
+        if at is None or at >= delivery.routed_at:
+            return None
+        found = resolve_delivery_address(delivery, self._directory, at, NO_ROUTING_FACTS)
+        return found.office_id if found else None
 
     def _is_overtaken(self, delivery: Delivery) -> bool:
         """Return whether an office has got what replaces a replacement, directly or in a chain."""

@@ -67,6 +67,7 @@ def derive_requests(office: OfficePlan) -> Iterator[ChangeRequestRecord]:
         target = documents.get_delivery(request.delivery_id)
         is_standing = request.kind in STOPPING_CHANGE_KINDS and not request.cancelled_at
         is_restarted = target.routed_at >= request.asked_at and office.needs_paper(target)
+        is_restarted &= target.state is not DeliveryState.RECALLED
         if is_standing and is_restarted and request.package_id != target.package_id:
             yield replace(request, cancelled_at=request.asked_at)  # another address needs the copy
         else:

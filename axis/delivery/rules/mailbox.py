@@ -54,6 +54,7 @@ class Attempt:
     entered_at: datetime  #: when it entered the mailbox
     fetched_at: datetime | None
     may_be_held: bool  #: the office may have fetched it, and has not returned it with status 02
+    fetched_by: str | None = None  #: the office that fetched it, if it has moved on since
     is_returned: bool = False  #: the office has returned its document with status 02
     is_replaced: bool = False  #: the office has agreed to a replacement of it
     is_overtaken: bool = False  #: it is a replacement, and the office has one that replaces it
@@ -165,7 +166,11 @@ class _Mailbox:
         need, told = None, [(notice.office_id, notice.entered_at) for notice in received]
         # A system may act on a withdrawal that it has fetched and not confirmed.
         stalled = (n for n in notices if n.may_be_held and n not in received)
-        told += [(n.office_id, min(n.entered_at, n.fetched_at)) for n in stalled if n.fetched_at]
+        told += [
+            (n.fetched_by or n.office_id, min(n.entered_at, n.fetched_at))
+            for n in stalled
+            if n.fetched_at
+        ]
         is_redirected = share.source != code and any(code in notice.codes for notice in notices)
         is_redirected &= change.item not in share.wish.given  # redirected as a version only
         is_named = code in statement.to or code in statement.presumed or is_redirected

@@ -411,6 +411,8 @@ def test_an_added_office_gets_a_cancelled_update_that_a_revocation_delivers_agai
         "merge A into B, B takes, revise, give up, add C, resend revise",
         "redirect, revise, resend from next system, recall all, resend revise",
         "redirect, recall A, resend from next system",
+        "recall A, A fetches, new vendor, merge A into B, add A",
+        "B takes, recall A, A fetches, new vendor, merge A into B, close old system, add A",
     ],
 )
 def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):
