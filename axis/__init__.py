@@ -8,7 +8,7 @@ from typing import Final
 
 from axis._moved import install_aliases
 
-__version__ = "1.2.0"
+__version__ = "1.3.0"
 
 #: Vietnam has one time zone and no summer time. Every layer uses it, including the lowest.
 VIETNAM_TIMEZONE: Final = timezone(timedelta(hours=7), "ICT")

@@ -54,7 +54,7 @@ namespace Axis.Client
                 Timeout = Timeout.InfiniteTimeSpan, // each attempt has its own, see AttemptAsync
             };
             client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token.Trim());
-            client.DefaultRequestHeaders.UserAgent.ParseAdd("axis-client-dotnet/1.2.0");
+            client.DefaultRequestHeaders.UserAgent.ParseAdd("axis-client-dotnet/1.3.0");
             client.DefaultRequestHeaders.ExpectContinue = false;
         }
 

@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>axis</groupId>
   <artifactId>axis-client</artifactId>
-  <version>1.2.0</version>
+  <version>1.3.0</version>
   <name>axis-client</name>
   <description>Sends and receives official documents through the axis; needs only the JDK, 8 or newer</description>
   <licenses>

@@ -94,7 +94,7 @@ def test_an_install_by_name_is_detected(text: str):
             "composer config repositories.axis vcs https://git.example.vn/axis.git\n"
             "composer require axis/client:dev-main"
         ),
-        "composer config repositories.axis artifact packages\ncomposer require axis/client:1.2.0",
+        "composer config repositories.axis artifact packages\ncomposer require axis/client:1.3.0",
         '<package pattern="Axis.Client" />\n```\n```sh\ndotnet add package Axis.Client',
     ],
 )

@@ -169,7 +169,7 @@ final class Http {
         connection.setRequestProperty("Authorization", "Bearer " + token);
         connection.setRequestProperty("Accept", "*/*");
         connection.setRequestProperty("Accept-Language", lang);
-        connection.setRequestProperty("User-Agent", "axis-client-java/1.2.0");
+        connection.setRequestProperty("User-Agent", "axis-client-java/1.3.0");
         for (Map.Entry<String, String> header : request.headers.entrySet()) {
             connection.setRequestProperty(header.getKey(), header.getValue());
         }
