@@ -351,6 +351,14 @@ def test_receipts_share_their_tree_nodes_and_the_check_of_their_checkpoint(
     assert work == {"_find_checkpoint": 1, "verify_checkpoint": 1}
 
 
+@pytest.mark.parametrize("name", ["hình.svg", "quyết định.pdf"])
+def test_a_container_names_its_files_in_utf8(name: str) -> None:
+    output = io.BytesIO()
+    with create_container(output, datetime.now(UTC)) as container:
+        container.add(name, b"text")
+    assert output.getvalue().count(name.encode()) == 2  # its header and the central directory
+
+
 def test_a_container_seeks_no_more_often_for_more_small_files() -> None:
     class Output(io.BytesIO):
         seeks = 0

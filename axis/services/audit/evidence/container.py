@@ -34,6 +34,7 @@ _MAX_COMPRESSED_BYTES: Final = 32 * 1024 * 1024
 _MIN_COMPRESSED_BYTES: Final = 4096
 #: A larger page is mostly Base64 of compressed files, in which a search for repetitions finds none.
 _MAX_TEXT_PAGE_BYTES: Final = 2 * 1024 * 1024
+_UTF8_NAME_FLAG: Final = 1 << 11
 _ODF_NAMESPACE: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
 _DAMAGED_REASON: Final = "the file is not a ZIP archive, or is damaged or incomplete"
 _TOO_LARGE_REASON: Final = "the uncompressed content is too large"
@@ -135,6 +136,8 @@ class ContainerWriter:
         is_stored = not _MIN_COMPRESSED_BYTES <= size_bytes <= _MAX_COMPRESSED_BYTES
         info.compress_type = zipfile.ZIP_STORED if is_stored else zipfile.ZIP_DEFLATED
         info.file_size = size_bytes
+        if not name.isascii():  # zipfile would otherwise use code page 437 where it can
+            info.flag_bits = _UTF8_NAME_FLAG
         info.external_attr = 0o644 << 16
         return info
 
