@@ -28,7 +28,7 @@ from tests.system.manual.pages import PAGES, blocks, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(5400)
 
-RELEASE = "21511fd"
+RELEASES = {"1.1.0": "21511fd", "1.2.0": "ff58e70"}
 ANSWERS = (
     "--host truc.example.vn --province H49 --backup /srv/backup --certificate self-signed "
     "--admins hoa,nam"
@@ -42,12 +42,13 @@ PORTS = {4369, 5672, 15672, 25672}
 
 @pytest.fixture(scope="module")
 def packages() -> Iterator[Path]:
-    """A folder with the released package, and with the source and package of 1.1.0 in ``old``."""
+    """A folder with the released package, and with a subfolder for each earlier release."""
     CACHE.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="packages-", dir=CACHE) as name:
         (folder := Path(name)).chmod(0o755)
-        export_revision(RELEASE, folder / "old")
-        build_package(folder / "old", folder / "old", "0")
+        for version, revision in RELEASES.items():
+            export_revision(revision, folder / version)
+            build_package(folder / version, folder / version, "0")
         shutil.copy(next(get_release().glob("axis_*.deb")), folder)
         yield folder
 
@@ -181,10 +182,11 @@ def check_shared_broker_is_left_alone(guest: Guest) -> None:
     assert (guest.root / DATA / "rabbit@truc/schema.DAT").read_text() == "damaged\n"
 
 
-def test_the_last_release_is_upgraded_with_documents_under_way(packages):
+@pytest.mark.parametrize("version", RELEASES)
+def test_an_earlier_release_is_upgraded_with_documents_under_way(packages, version):
     with boot_guest(packages=packages) as guest:
-        install(guest, "/mnt/packages/old")
-        follow(guest, packages / "old/docs/operate/onboard.md")
+        install(guest, f"/mnt/packages/{version}")
+        follow(guest, packages / version / "docs/operate/onboard.md")
         guest.follow("systemctl disable --now axis-agent\n")
         send_document(guest, "1")  # it waits in the mailbox, and the next one in RabbitMQ
         guest.follow("axis ledger key > old.vkey\naxis ledger export --output old-ledger\n")
@@ -207,19 +209,19 @@ def test_the_last_release_is_upgraded_with_documents_under_way(packages):
         guest.follow("axis audit verify audit.zip --key old.vkey --with old-ledger\n")
 
 
-def test_the_last_release_moves_to_debian_13_with_documents_under_way(packages):
+def test_release_1_1_moves_to_debian_13_with_documents_under_way(packages):
     with boot_guest(packages=packages) as guest:
-        install(guest, "/mnt/packages/old")
-        follow(guest, packages / "old/docs/operate/onboard.md")
+        install(guest, "/mnt/packages/1.1.0")
+        follow(guest, packages / "1.1.0/docs/operate/onboard.md")
         rename_machine(guest)  # RabbitMQ still runs under its former name
         check_package_upgrade(guest)
         check_debian_upgrade(guest)
 
 
-def test_a_backup_of_the_last_release_is_restored_and_then_encrypted(packages):
+def test_a_backup_of_release_1_1_is_restored_and_then_encrypted(packages):
     with boot_guest(packages=packages) as lost:
-        output = install(lost, "/mnt/packages/old")
-        output += follow(lost, packages / "old/docs/operate/onboard.md")
+        output = install(lost, "/mnt/packages/1.1.0")
+        output += follow(lost, packages / "1.1.0/docs/operate/onboard.md")
         lost.follow("axis backup files\n")
         lost.cut_power()
         assert find_secrets_in_backup(lost, output)
