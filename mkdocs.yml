@@ -63,6 +63,7 @@ nav:
       - operate/disaster.md
       - operate/recovery.md
       - operate/upgrade.md
+      - operate/development-versions.md
       - operate/proxy.md
   - Vendor:
       - start/vendor.md
