@@ -31,6 +31,6 @@ def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: M
     follow(machine, "from-source.md", r"7\.")
     assert "body-missing" in machine.follow("axis audit consistency || true\n")
     assert "receipt confirmed" in follow(machine, SIMULATION, "Resubmit")
-    said = follow(machine, "keys.md")
-    assert "certificate.revoked" in said
-    assert "certificate.no-path" in said
+    follow(machine, "keys.md")
+    assert "certificate.revoked" in follow(machine, SIMULATION, "Renew")
+    assert "certificate.no-path" in follow(machine, SIMULATION, "Switch")
