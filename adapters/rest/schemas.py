@@ -171,7 +171,7 @@ class Package(ApiSchema, frozen=True, omit_defaults=True):
     weak: str | None = None
     recipient_count: int = 0  #: The number of deliveries.
     recipient_states: dict[str, int] = {}  #: The number of deliveries in each state.
-    #: The deliveries. A list of packages omits them if there are more than 100.
+    #: The deliveries. If there are more than 100, only `GET /v1/packages/{id}` lists them.
     recipients: list[Recipient] = []
     #: The first receipts, if the submission had the header `Prefer: receipts`.
     receipts: Steps | None = None
