@@ -71,6 +71,8 @@ def find_violations(
     of their facts. After a directory change, the scheduler first needs :data:`CORRECTION_TIME` to
     restore the plan. The directory has no time of change, so the caller must allow for it.
     """
+    if not document.package_ids:
+        return []  # only recalls have named it, and the document that they meant plans for them
     packages = (documents.packages[key] for key in (*document.package_ids, *document.change_ids))
     if any(directory.is_peer(p.system_id) for p in packages) or is_recall_document(
         documents, document

@@ -258,6 +258,10 @@ class Intent:
             elif lost or not (recall.is_repeated or code not in recall.expand(recall.takes)):
                 self._withdraw(recall, wish, updates)
                 wish.settled.clear()
+            if result.is_wanted and wish.is_wanted:  # a later text has followed a struck removal
+                for change in wish.changes:
+                    if change.is_whole and change.item in updates:
+                        change.overridden_at = change.overridden_at or recall.at
             if result.is_wanted and not wish.is_wanted:
                 if wish.standing and updates.isdisjoint(change.item for change in wish.standing):
                     continue  # the recall of its removal has not addressed it

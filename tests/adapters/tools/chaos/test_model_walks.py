@@ -1,7 +1,5 @@
 """Random walks with faults: accepted documents arrive, and a seed reproduces its walk."""
 
-import shutil
-import subprocess
 import threading
 
 import pytest
@@ -15,25 +13,13 @@ from adapters.tools.chaos.model.walks import (
 )
 from axis.delivery.invariant_names import DeliveryInvariant
 from axis.delivery.model.document_set import DocumentSet
-from tests.support.paths import CHECKOUT
-
-FALLBACK_SEED = 1
-LONG_WALK_COUNT = 20
-
-
-def find_first_seed() -> int:
-    """Return a seed from the hash of HEAD, so that each commit tries other walks."""
-    if not ((CHECKOUT / ".git").exists() and shutil.which("git")):
-        return FALLBACK_SEED
-    words = ["git", "rev-parse", "HEAD"]
-    done = subprocess.run(words, cwd=CHECKOUT, capture_output=True, text=True, check=False)
-    return FALLBACK_SEED if done.returncode else int(done.stdout[:8], 16)
 
 
 @pytest.mark.slow
 def test_long_walks_keep_the_invariants_despite_faults(running):
-    first, fault_count = find_first_seed(), 0
-    for seed in range(first, first + LONG_WALK_COUNT):
+    """The seeds are fixed, because the checks of a release try new ones."""
+    fault_count = 0
+    for seed in range(1, 21):
         walk = run_random_walk(running, seed, length=30)
         assert walk.broken == [], f"repeat it with: axis chaos model --seed {seed}"
         fault_count += walk.fault_count
@@ -542,6 +528,22 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "hand over the update that lists the town as removed and as added",
             "send status 02 of the town with another reason",
         ],
+        [
+            "hand over the bare update that adds the new office",
+            "send the revised version",
+            "the operator redirects to another office what the town's system has not taken",
+            "hand over the update that removes the town",
+            "hand over the update that adds the far office",
+            "send the circular",
+            "send the recall of the revised version",
+        ],
+        [
+            "hand over the revised version",
+            "send the update that adds the far office",
+            "hand over the recall by number",
+            "send the revised version again",
+            "send the circular",
+        ],
     ],
     ids=[
         "clock behind",
@@ -611,6 +613,8 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "update that adds a peer's office is purged first",
         "overdue copy meets a reported one in a merger",
         "status 02 arrives as an update is routed",
+        "recalled removal waits for a substitute",
+        "early recall by number is overridden",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):
