@@ -98,6 +98,8 @@ def _compare_with_plan(office: OfficePlan) -> _Findings:
         own = office.list_own(need)
         if need.receipt or office.choose_package(need.item) in documents.purged:
             continue
+        if any(delivery.state is DeliveryState.EXPIRED for delivery in own):
+            continue  # an expiry makes no plan, and the sender sees the failure
         invariant = DeliveryInvariant.ARRIVAL
         if need.is_notice:
             invariant = DeliveryInvariant.RECALL_REACHES

@@ -180,7 +180,8 @@ class OfficePlan:
             return not (is_held or carrier.status_code)
         # A system may still confirm what it has fetched, unless that would undo a later package.
         is_outdated = any(s.wish.is_wanted for s in self.shares) or self.is_notice(delivery)
-        return delivery.fetched_at is None or is_outdated or documents.is_given_back(delivery)
+        is_back = delivery.status_code == REFUSED_STATUS or documents.is_given_back(delivery)
+        return delivery.fetched_at is None or is_outdated or is_back
 
     def carry_out(self) -> None:
         """Stop, start and combine deliveries."""

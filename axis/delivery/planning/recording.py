@@ -164,5 +164,6 @@ def adopt_early_changes(documents: DocumentSet, now: datetime) -> None:
             if all(other.key != statement.key for other in document.statements):
                 prepare_document(documents, document)
                 documents.link(document, statement.package_id, is_part=False)
+                documents.shared_changes.add(statement.package_id)  # the stub keeps it too
                 adopted = structs.replace(statement, recorded_at=now, stands_for={})
                 record_statement(documents, document, adopted)

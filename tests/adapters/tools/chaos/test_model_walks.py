@@ -544,6 +544,20 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "send the revised version again",
             "send the circular",
         ],
+        [
+            "send the update of the letter that removes the far office",
+            "the operator sets aside what the city's system has not taken",
+            "59 days pass",
+            "hand over the letter",
+        ],
+        [
+            "send the update that adds the town",
+            "send the recall by number",
+            "hand over the bare update that adds the town",
+            "send the city's circular",
+            "send the circular",
+            "hand over its corrected copy",
+        ],
     ],
     ids=[
         "clock behind",
@@ -615,6 +629,8 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "status 02 arrives as an update is routed",
         "recalled removal waits for a substitute",
         "early recall by number is overridden",
+        "early update expires after its original has arrived",
+        "early recall by number meets a corrected copy",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):
