@@ -129,7 +129,7 @@ class OfficeEvents(Scene):
         # A change that the system has refused after an earlier download may be meant as well.
         others = [p for p in diary.sent if diary.has_seen(office, p) and p not in {*FILES, *copies}]
         others = [p for p in others if not diary.get_word(office, p)]
-        if about is None or (office, about) in diary.relisted:
+        if about is None or (office, about) in {(diary.lead(o), p) for o, p in diary.relisted}:
             return False  # it answers when it has downloaded the change again
         if names_letter and len(changes + others) > 1:
             return False

@@ -413,6 +413,7 @@ def test_an_added_office_gets_a_cancelled_update_that_a_revocation_delivers_agai
         "redirect, recall A, resend from next system",
         "recall A, A fetches, new vendor, merge A into B, add A",
         "B takes, recall A, A fetches, new vendor, merge A into B, close old system, add A",
+        "revise, A takes, A takes, regenerate, recall revision, split A, C takes, A declines",
         (
             "delay take back A, reissue, A takes, A fetches, new vendor, correct for both, "
             "A takes, take back A again, A returns"
