@@ -17,10 +17,11 @@ from tests.system.faults.supporting_services import SupportedAxis
 __all__ = ["axis"]
 
 _PAGE = (CHECKOUT / "docs/reference/monitoring.md").read_text("utf-8")
+_ROW = r"(?m)^\| (.+) \| (Still delivered|Delayed) \|.*`(\S+)` \|$"
 #: For each service: whether local documents flow, and the code of its alert.
 TABLE = {
-    name: (documents == "Flow", code)
-    for name, documents, code in re.findall(r"(?m)^\| (.+) \| (Flow|Wait) \|.*`(\S+)` \|$", _PAGE)
+    name: (documents == "Still delivered", code)
+    for name, documents, code in re.findall(_ROW, _PAGE)
 }
 #: An alert takes minutes with the shipped settings, so independent services fail together.
 GROUPS = {
