@@ -46,22 +46,20 @@ CAPACITY_INPUTS: Final[Mapping[str, CapacityInput]] = {
     "share of the busiest hour": CapacityInput(
         value=0.2, unit="", source="assumed: fraction of a working day's traffic"
     ),
-    "relay": CapacityInput(value=2.1, unit="ms/package", source="axis bench day"),
-    "gateway, submit": CapacityInput(
-        value=3.7, unit="ms/package", source="axis bench doors: 0.79 cores at 112 round trips/s"
-    ),
+    "relay": CapacityInput(value=6.5, unit="ms/package", source="axis bench day"),
+    "gateway, submit": CapacityInput(value=1.7, unit="ms/package", source="axis bench http"),
     "gateway, give out": CapacityInput(
-        value=3.3, unit="ms/delivery", source="axis bench doors: listing, fetching and confirming"
+        value=5.3, unit="ms/delivery", source="axis bench doors: listing, fetching and confirming"
     ),
-    "notary": CapacityInput(value=0.16, unit="ms/package", source="axis bench day"),
-    "PostgreSQL": CapacityInput(value=1.2, unit="ms/package", source="axis bench day"),
-    "RabbitMQ": CapacityInput(value=0.34, unit="ms/package", source="axis bench day"),
+    "notary": CapacityInput(value=0.26, unit="ms/package", source="axis bench day"),
+    "PostgreSQL": CapacityInput(value=1.5, unit="ms/package", source="axis bench day"),
+    "RabbitMQ": CapacityInput(value=0.89, unit="ms/package", source="axis bench day"),
     "offices of the bench": CapacityInput(
-        value=1.0,
+        value=1.5,
         unit="ms/package",
         source="axis bench day: the simulated offices run on the same two cores",
     ),
-    "notary, most": CapacityInput(value=10_000, unit="entries/s", source="axis bench ledger"),
+    "notary, most": CapacityInput(value=9_200, unit="entries/s", source="axis bench ledger"),
     "queue, most": CapacityInput(
         value=7_400, unit="notices/s", source="one quorum queue with publisher confirms"
     ),
@@ -90,7 +88,7 @@ CAPACITY_INPUTS: Final[Mapping[str, CapacityInput]] = {
     ),
     "synced commits, most": CapacityInput(value=300, unit="MB/s", source="assumed: one NVMe disk"),
     "directory in memory": CapacityInput(
-        value=148, unit="MB/process", source="axis bench directory"
+        value=149, unit="MB/process", source="axis bench directory"
     ),
     "offices": CapacityInput(value=123_000, unit="", source="national office directory"),
     "systems": CapacityInput(
@@ -259,12 +257,12 @@ def compare_with_measurements() -> Iterator[tuple[str, float, float]]:
         sum(_get_input(name) for name in ("relay", "notary", "PostgreSQL", "RabbitMQ"))
         + _get_input("offices of the bench")
     ) / 1000
-    yield "packages/s in axis bench day on two cores", 2 / whole, 375
+    yield "packages/s in axis bench day on two cores", 2 / whole, 179
     load = TrafficVolume(per_month=NATIONAL_MONTHLY_PACKAGES)
     yield "packages per day", load.per_day, 90_323
     yield "deliveries per package in axis bench day", load.deliveries, 18_184 / 9_032
     trip = _get_input("gateway, submit") + _get_input("gateway, give out")
-    yield "gateway time per round trip with 16 connections (ms)", trip, 7.4
+    yield "gateway time per round trip with 16 connections (ms)", trip, 7.0
 
 
 def render_capacity_tables() -> str:
