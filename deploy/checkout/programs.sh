@@ -137,11 +137,12 @@ want_deploy_programs() {
         /usr/lib/wine/wine64:wine64 x86_64-w64-mingw32-ld:binutils-mingw-w64-x86-64 osslsigncode \
         7z:p7zip-full cc:build-essential mkfs.ext4:e2fsprogs bindfs faketime etcd:etcd-server
     # The cluster test needs the version of Patroni that the manual installs.
-    has patroni || [ -x /opt/patroni/bin/patroni ] || step "install Patroni in /opt/patroni" install_patroni || true
+    if has patroni || [ -x /opt/patroni/bin/patroni ]; then return 0; fi
+    want_programs :python3-venv
+    step "install Patroni" install_patroni || true
 }
 
 install_patroni() {
-    want_programs :python3-venv
     /usr/bin/python3 -m venv /opt/patroni && /opt/patroni/bin/pip install 'patroni[etcd3,psycopg3]==4.1.5'
 }
 
