@@ -7,7 +7,9 @@ as it is. RabbitMQ and PostgreSQL run outside, and TEST_SERVERS has their ports 
 import builtins
 import json
 import os
+import select
 import shutil
+import threading
 from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
@@ -16,12 +18,15 @@ from unittest.mock import patch
 
 import pytest
 
-_SERVER_MODULES = ("axis.store", "axis.operations", "axis.commands", "adapters.tools", "tests.")
+_SERVER_MODULES = (
+    *("axis.store", "axis.operations", "axis.commands", "axis.workers"),
+    *("adapters.tools", "tests."),
+)
 _UNIX_MODULES = {
     # Each test has one server process, so nothing competes for its locks.
-    "fcntl": SimpleNamespace(flock=lambda *_: None, LOCK_EX=2, LOCK_NB=4),
+    "fcntl": SimpleNamespace(flock=lambda *_: None, LOCK_SH=1, LOCK_EX=2, LOCK_NB=4),
     "grp": SimpleNamespace(),
-    "pwd": SimpleNamespace(),
+    "pwd": SimpleNamespace(getpwuid=lambda _: None),
 }
 _FIXTURES_LEFT_OUT = {
     "browser": "Chromium does not run under Wine",
@@ -34,9 +39,7 @@ _TESTS_LEFT_OUT = {
     ),
     "Windows has no file modes": ("test_cleaning_up_keeps_the_staging_folder_and_its_permissions",),
     "Windows has no file names in bytes": ("test_an_empty_folder_and_an_odd_name_are_held",),
-    "it imitates Windows on Linux": (
-        "test_every_module_of_the_agent_and_the_console_templates_can_be_imported",
-    ),
+    "it imitates Windows on Linux": ("test_every_module_of_the_agent_can_be_imported",),
 }
 
 
@@ -63,6 +66,9 @@ def _adapt_server() -> None:
     disk.os = SimpleNamespace(**vars(os) | {"replace": _move_open_file})
     space = import_module("axis.store.bodies.disk_space")
     space.os = SimpleNamespace(**vars(os), statvfs=_statvfs)
+    signals = import_module("axis.store.notary_signal")
+    signals._wait_for_input = _wait_for_input
+    signals._DatagramSignal = _ThreadSignal
     import_module("axis.operations.embedded.server").PrivateServer.join = _join_server_outside
 
 
@@ -71,6 +77,28 @@ def _join_server_outside(server) -> bool:
     server._state = json.loads(os.environ["TEST_SERVERS"])[server.name]
     server._require_running = lambda: None
     return True
+
+
+class _ThreadSignal:
+    """Stands in for a Unix socket, because the notary is a thread of the same process."""
+
+    _to_notary, _to_requests = threading.Event(), threading.Event()
+
+    def __init__(self, _engine, *, is_notary) -> None:
+        self._own = self._to_notary if is_notary else self._to_requests
+        self.send = (self._to_requests if is_notary else self._to_notary).set
+
+    def wait(self, timeout_s) -> bool:
+        if is_signalled := self._own.wait(timeout_s):
+            self._own.clear()
+        return is_signalled
+
+    def close(self) -> None:
+        pass
+
+
+def _wait_for_input(channel, timeout_s) -> bool:
+    return bool(select.select([channel], [], [], timeout_s)[0])
 
 
 def _move_open_file(source, target) -> None:
