@@ -9,6 +9,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -62,12 +63,29 @@ def get_server_root(suite: str) -> Path:
     return get_cached(f"server-{suite}", f"{needs}{_PREPARE_SERVER}".encode(), build)
 
 
-def build_package(source: Path, output: Path, revision: str) -> Path:
+def build_package(
+    source: Path, output: Path, revision: str, python: str | Path = sys.executable
+) -> Path:
     """Build the Debian package of a source tree, and return its file."""
-    variables = {"PYTHON": sys.executable, "WHEELS": str(CACHE / "wheels"), "REVISION": revision}
+    variables = {"PYTHON": str(python), "WHEELS": str(CACHE / "wheels"), "REVISION": revision}
     subprocess.run([source / "deploy/debian/build", output], env=os.environ | variables, check=True)
     (package,) = output.glob(f"axis_*-{revision}_*.deb")
     return package
+
+
+def build_earlier_package(commit: str, source: Path, output: Path) -> None:
+    """Export an earlier release, and build its package with the Python that it was made for."""
+    export_revision(commit, source)
+
+    def install(venv: Path) -> None:
+        subprocess.run(["/usr/bin/python3", "-m", "venv", venv], check=True)
+        pip = venv / "bin/pip", "install", "-q", "-c", "constraints.txt"
+        with tempfile.TemporaryDirectory() as folder:  # pip leaves its build folder in the source
+            export_revision(commit, copy := Path(folder, "source"))
+            subprocess.run([*pip, "setuptools", "wheel", ".[docs]"], cwd=copy, check=True)
+
+    venv = get_cached(f"python-{commit}", commit.encode(), install)
+    build_package(source, output, "0", venv / "bin/python")
 
 
 def build_next_package(output: Path) -> None:

@@ -22,7 +22,11 @@ from tests.system.deploy.guest_checks import (
     send_document,
 )
 from tests.system.deploy.systemd_guest import SOURCE, Guest, boot_guest
-from tests.system.deploy.systemd_root import build_next_package, build_package, export_revision
+from tests.system.deploy.systemd_root import (
+    build_earlier_package,
+    build_next_package,
+    build_package,
+)
 from tests.system.manual.pages import PAGES, SIMULATION, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(3600)  # the first run also builds the Debian systems
@@ -159,8 +163,7 @@ def test_an_installation_of_the_first_release_is_adopted_with_documents_under_wa
 
 
 def test_an_upgrade_takes_the_settings_from_the_service_unless_they_direct_root(packages):
-    export_revision("21511fd", source := packages / "previous/source")
-    build_package(source, source.parent, "0")
+    build_earlier_package("21511fd", packages / "previous/source", packages / "previous")
     config, upgrade = "/etc/axis/axis.toml", "apt-get install /mnt/packages/*.deb"
     with boot_guest(packages=packages) as guest:
         guest.follow(f"apt-get install /mnt/packages/previous/*.deb\naxis setup {ANSWERS}\n")

@@ -23,7 +23,7 @@ from tests.system.deploy.guest_checks import (
     sign_document,
 )
 from tests.system.deploy.systemd_guest import Guest, boot_guest
-from tests.system.deploy.systemd_root import build_package, export_revision
+from tests.system.deploy.systemd_root import build_earlier_package
 from tests.system.manual.pages import PAGES, blocks, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(5400)
@@ -47,8 +47,7 @@ def packages() -> Iterator[Path]:
     with tempfile.TemporaryDirectory(prefix="packages-", dir=CACHE) as name:
         (folder := Path(name)).chmod(0o755)
         for version, revision in RELEASES.items():
-            export_revision(revision, folder / version)
-            build_package(folder / version, folder / version, "0")
+            build_earlier_package(revision, folder / version, folder / version)
         shutil.copy(next(get_release().glob("axis_*.deb")), folder)
         yield folder
 
