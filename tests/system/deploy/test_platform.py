@@ -19,6 +19,7 @@ from tests.system.deploy.guest_checks import (
     check_delivery_through_nginx,
     check_health,
     find_secrets_in_backup,
+    onboard,
     send_document,
     sign_document,
 )
@@ -185,7 +186,12 @@ def check_shared_broker_is_left_alone(guest: Guest) -> None:
 def test_an_earlier_release_is_upgraded_with_documents_under_way(packages, version):
     with boot_guest(packages=packages) as guest:
         install(guest, f"/mnt/packages/{version}")
-        follow(guest, packages / version / "docs/operate/onboard.md")
+        page = packages / "1.1.0/docs/operate/onboard.md"
+        if version == "1.1.0":
+            follow(guest, page, r"[1-4]\.")
+        else:
+            onboard(guest)
+        follow(guest, page, r"5\.")  # the agent sends 12/BC-UBND, which waits in a mailbox
         guest.follow("systemctl disable --now axis-agent\n")
         send_document(guest, "1")  # it waits in the mailbox, and the next one in RabbitMQ
         guest.follow("axis ledger key > old.vkey\naxis ledger export --output old-ledger\n")
