@@ -436,9 +436,14 @@ async def test_a_deleted_event_queue_returns_and_a_full_one_is_an_alarm(door: Do
 
 
 async def test_the_sender_of_an_expired_submission_is_told(door: Door):
-    async with door.system("vpcp") as sender, asyncio.timeout(120):
+    url = build_vhost_url(door.axis.settings.amqp.url, door.account("vpcp"))
+    async with (
+        door.system("vpcp") as sender,
+        await aio_pika.connect(url) as admin,
+        asyncio.timeout(120),
+    ):
         name = await sender.submit(b"<x/>", expiration=0.001)
-        parked = await sender.channel.get_queue(PARKED_QUEUE, ensure=False)
+        parked = await (await admin.channel()).get_queue(PARKED_QUEUE, ensure=False)
         while not (await parked.declare()).message_count:
             await asyncio.sleep(0.05)
         async with door.serving():
