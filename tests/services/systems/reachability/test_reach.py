@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
+from lxml import html
 
 from adapters.console.reach import show_reachability
 from adapters.console.request import ConsoleRequest
@@ -127,8 +128,9 @@ def test_fifty_offices_that_are_cut_off_are_all_named_within_one_round(
     map_, listed = page(country, tmp_path), page(country, tmp_path, state="silent")
     offices = [seen.office for seen in list_office_reachability(engine, country.question())]
     assert {each.code for each in offices if f'/offices/{each.office_id}"' in listed} == CUT_OFF
-    assert 'aria-label="Nghệ An: 25 mất kết nối"' in map_
-    assert 'aria-label="Hà Nội' not in map_  # not in this directory
+    links = {link.text_content() for link in html.fromstring(map_).xpath("//nav//svg//a[@href]")}
+    assert "Nghệ An 25 mất kết nối" in links
+    assert not any("Hà Nội" in link for link in links)  # not in this directory
     province = page(country, tmp_path, province="000.00.00.H14")
     assert {code for code in ALL if f">{code}<" in province} == {c for c in ALL if "H14" in c}
 
