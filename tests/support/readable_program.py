@@ -18,6 +18,7 @@ from pathlib import Path
 
 import pytest
 
+from axis import errors, translations
 from tests.support.paths import CHECKOUT
 
 _PROGRAM = {"adapters", "axis", "cli.py", "migrations", "xsd"}
@@ -69,6 +70,10 @@ def _redirect_imports(targets: dict[str, str]) -> None:
         return path
 
     sys.path[:] = map(redirect, sys.path)
+    # The catalogues are read when a message is first needed, so earlier tests may not have done so.
+    errors.__file__ = redirect(errors.__file__)
+    translations.LOCALE_FOLDER = Path(redirect(str(translations.LOCALE_FOLDER)))
+    errors._CATALOGUE_FILES[:] = (Path(redirect(str(file))) for file in errors._CATALOGUE_FILES)
     for name, module in list(sys.modules.items()):
         spec = getattr(module, "__dict__", {}).get("__spec__")
         is_package = spec and isinstance(spec.submodule_search_locations, list)
