@@ -18,7 +18,7 @@ from tests.support.client_programs import adapt_program, demand_php, run, write_
 from tests.support.paths import CHECKOUT
 from tests.support.running_axis import Running
 
-pytestmark = [pytest.mark.system, pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.system, pytest.mark.slow]
 
 #: Each client's package, and a pattern for all files that it may contain beside its licence.
 PACKAGES = {

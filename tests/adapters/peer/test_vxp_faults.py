@@ -39,7 +39,6 @@ async def run_link(province, *, as_process):
 
 @pytest.mark.slow
 @pytest.mark.system
-@pytest.mark.timeout(900)
 @pytest.mark.parametrize("count", [20, pytest.param(1000, marks=pytest.mark.slow)])
 async def test_every_document_arrives_and_no_local_office_gets_one_twice(province, count):
     axis, nation, chance = province.axis, province.nation, random.Random(count)

@@ -69,7 +69,6 @@ def count_in_daily_reports(axis) -> dict[str, int]:
     return counts | {"open": sum(tally.left + tally.backlog for tally in latest)}
 
 
-@pytest.mark.timeout(900)
 @pytest.mark.slow
 async def test_the_portal_ends_with_every_final_state_and_step(axis, portal, connect, request):
     """Set ``--portal-dossiers`` to 500 for the full acceptance run."""

@@ -117,7 +117,6 @@ def test_a_record_is_renewed_before_its_certificate_expires(renewed):
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(600)
 @pytest.mark.skipif(not shutil.which("mvn"), reason="Maven is not installed")
 def test_the_validator_of_the_eu_accepts_the_record(renewed, tmp_path):
     def validate() -> str:

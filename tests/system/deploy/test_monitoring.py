@@ -76,7 +76,6 @@ def monitored(tmp_path, postgresql_engine, amqp_url, rabbitmq):
         yield Running(axis=axis, url=f"http://127.0.0.1:{gateway}", tokens=tokens), query
 
 
-@pytest.mark.timeout(600)
 def test_a_healthy_axis_raises_no_alert_and_fills_every_panel(monitored):
     running, query = monitored
     until(

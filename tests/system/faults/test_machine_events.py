@@ -146,7 +146,6 @@ def test_signing_resumes_after_starts_with_a_wrong_clock(machine: Machine, tmp_p
     machine.run("ledger", "verify")
 
 
-@pytest.mark.timeout(600)
 def test_supervisor_alerts_while_the_scheduler_keeps_failing(
     machine: Machine, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:

@@ -31,7 +31,7 @@ from tests.workers.notary.test_readers import go
 
 __all__ = ["go"]
 
-pytestmark = [pytest.mark.system, pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.system, pytest.mark.slow]
 
 MINISTRY, PROVINCE, COMMUNE, OLD_COMMUNE, OUTSIDE = "G22", "H49", "H49.12", "H49.13", "G17"
 RELEASE = "a0322d0"

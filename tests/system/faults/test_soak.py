@@ -15,7 +15,6 @@ from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(600)
 def test_under_every_fault_nothing_is_lost_and_nothing_comes_twice(tmp_path: Path) -> None:
     seed = random.randrange(1 << 32)
     print(f"seed {seed}")

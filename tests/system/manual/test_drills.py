@@ -11,7 +11,6 @@ from tests.system.manual.pages import SIMULATION, follow, resume_ledger
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(900)  # takes a minute, longer on a busy machine
 def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: Machine) -> None:
     follow(machine, "from-source.md", r"\d")
     follow(machine, SIMULATION, "Rehearse")

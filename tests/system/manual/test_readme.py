@@ -14,7 +14,7 @@ import pytest
 from tests.support.paths import CHECKOUT
 from tests.support.ports import free_port
 
-pytestmark = [pytest.mark.rabbitmq, pytest.mark.timeout(900)]
+pytestmark = pytest.mark.rabbitmq
 
 README = (CHECKOUT / "README.md").read_text(encoding="utf-8")
 #: Times and the number of ledger entries differ between runs.

@@ -14,7 +14,7 @@ from tests.support.paths import CHECKOUT
 from tests.support.specification import PAGE, read_exchanges, sign
 from tests.system.manual.test_readme import Checkout
 
-pytestmark = [pytest.mark.rabbitmq, pytest.mark.timeout(900)]
+pytestmark = pytest.mark.rabbitmq
 
 verify_receipt = runpy.run_path(str(CHECKOUT / "docs/verify_receipt.py"))["verify"]
 

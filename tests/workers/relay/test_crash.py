@@ -96,7 +96,6 @@ async def test_a_worker_killed_at_a_step_is_made_up_for(axis: Installation, poin
     await audit(axis, ids)
 
 
-@pytest.mark.timeout(900)  # seven workers start one after the other, on a machine that may be busy
 @pytest.mark.slow
 async def test_workers_killed_at_any_moment_under_load_lose_nothing(
     axis_on_postgresql: Installation,

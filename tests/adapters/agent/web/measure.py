@@ -24,7 +24,7 @@ from tests.support.documents import G22, H41
 from tests.support.mailbox import sign_in
 from tests.support.paths import CHECKOUT
 
-pytestmark = [pytest.mark.system, pytest.mark.timeout(900)]
+pytestmark = pytest.mark.system
 DOCUMENTS = 50_000  #: in each register
 WORDS = [
     "báo",

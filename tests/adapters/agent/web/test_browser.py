@@ -23,7 +23,7 @@ from tests.support.mailbox import wait_for_link
 from tests.support.paths import CHECKOUT
 
 __all__ = ["browser"]
-pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.system
 _PATIENCE = {"timeout": 90_000}
 _RECORD_NOTIFICATIONS = """
 window.shown = [];

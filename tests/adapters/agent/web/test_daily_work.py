@@ -201,7 +201,6 @@ def test_a_next_step_needs_no_terminal(lang):
 
 @pytest.mark.system
 @pytest.mark.slow
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize("lang", ["vi", "en"])
 def test_a_clerk_walks_through_a_work_list_on_a_phone(browser, agent, clerk, lang):
     start = datetime.now(UTC)

@@ -42,7 +42,6 @@ def test_equal_seeds_give_equal_plans() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(900)  # a quarter of a minute of work, on a machine that may be busy
 def test_a_part_of_a_day_is_delivered_answered_and_recorded(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL
 ) -> None:

@@ -79,7 +79,6 @@ PLANTED = [
 
 @pytest.mark.parametrize(("plant", "promise", "scene", "depth"), PLANTED)
 @pytest.mark.slow
-@pytest.mark.timeout(900)
 def test_the_search_finds_a_planted_fault(monkeypatch, plant, promise, scene, depth):
     plant(monkeypatch)
     found = explore_scene(LINK_SCENES[scene], depth, ["default"]).counterexamples

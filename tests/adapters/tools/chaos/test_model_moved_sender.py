@@ -125,7 +125,6 @@ def test_the_sender_reads_that_recipients_may_be_missing(province, story, outcom
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(900)
 @pytest.mark.parametrize("length", [2, 3])
 def test_the_last_decision_stands_in_every_short_story(province, length):
     for story in list_stories(length):

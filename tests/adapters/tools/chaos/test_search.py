@@ -47,7 +47,7 @@ def require_no_alarm(history):
 @pytest.mark.parametrize(
     ("name", "depth"),
     [
-        pytest.param("all", 3, marks=pytest.mark.timeout(900)),  # two minutes of computation
+        ("all", 3),
         pytest.param("all", 4, marks=[pytest.mark.soak, pytest.mark.timeout(0)]),
         ("traffic", 3),
         pytest.param("traffic", 4, marks=[pytest.mark.soak, pytest.mark.timeout(0)]),

@@ -129,7 +129,6 @@ def showcase(tmp_path: Path) -> Iterator[RunningShowcase]:
 @pytest.mark.system
 @pytest.mark.browser
 @pytest.mark.rabbitmq
-@pytest.mark.timeout(900)
 def test_the_showcase_works_from_its_links_until_ctrl_c(showcase: RunningShowcase, tmp_path: Path):
     check_links_sign_in(showcase)
     check_links_refuse_misuse(showcase)

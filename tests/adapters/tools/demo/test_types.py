@@ -13,7 +13,6 @@ from cli import axis
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(600)  # just before 17:00 in Vietnam it waits for the next day
 def test_three_example_systems_carry_all_four_types(tmp_path: Path, amqp_url: str) -> None:
     lines: list[str] = []
     wrong = run_message_types_demo(
