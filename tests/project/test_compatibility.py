@@ -6,12 +6,10 @@ import ast
 import dataclasses
 import importlib
 import inspect
-import io
 import pickle
 import pkgutil
 import subprocess
 import sys
-import tarfile
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -33,6 +31,7 @@ from axis.trust.verify import verify_package_signature, verify_signature_in_step
 from axis.workers.relay.batches import BatchOutcome
 from tests.project.surface import check_python_line, describe_all, read_snapshot
 from tests.support.paths import CHECKOUT
+from tests.support.releases import unpack_source
 from tests.support.signing import NOW, package
 
 ALIASES = load_alias_table()
@@ -142,24 +141,19 @@ def list_public_names(source):
             )
 
 
-def test_every_public_name_of_the_last_release_resolves_or_is_listed_as_retired():
-    words = ["git", "archive", "ff58e70", "axis", "adapters"]
-    archive = subprocess.run(words, cwd=CHECKOUT, capture_output=True, check=False)
-    if archive.returncode:
-        pytest.skip("the history of the repository is needed")
-    missing = set()
-    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        for member in files:
-            if not member.name.endswith(".py") or member.name.endswith("__main__.py"):
-                continue
-            path = member.name.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-            try:
-                module = importlib.import_module(path)
-            except ModuleNotFoundError:
-                missing.add(path)
-                continue
-            names = list_public_names(files.extractfile(member).read())
-            missing |= {f"{path}:{n}" for n in names if n[0] != "_" and not hasattr(module, n)}
+def test_every_public_name_of_the_last_release_resolves_or_is_listed_as_retired(tmp_path):
+    source, missing = unpack_source("ff58e70", tmp_path), set()
+    for file in (*source.glob("axis/**/*.py"), *source.glob("adapters/**/*.py")):
+        if file.stem == "__main__":
+            continue
+        path = ".".join(file.relative_to(source).with_suffix("").parts).removesuffix(".__init__")
+        try:
+            module = importlib.import_module(path)
+        except ModuleNotFoundError:
+            missing.add(path)
+            continue
+        names = list_public_names(file.read_bytes())
+        missing |= {f"{path}:{n}" for n in names if n[0] != "_" and not hasattr(module, n)}
     lines = Path(__file__).with_name("retired_names.txt").read_text("utf-8").splitlines()
     assert missing == {line for line in lines if line and not line.startswith("#")}
 

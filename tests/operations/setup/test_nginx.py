@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
+
+import pytest
 
 from axis.operations.setup.nginx import has_new_issuer
 
 
+@pytest.mark.skipif(not shutil.which("openssl"), reason="openssl is not installed")
 def test_only_a_renewal_by_the_same_ca_keeps_the_issuer(tmp_path):
     def issue(file: str, name: str, ca: str = "") -> bytes:
         words = f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {file}.key"

@@ -27,6 +27,7 @@ from axis.errors import AxisError
 from tests.support.national_axis import Behaviour, NationalAxis
 from tests.support.paths import CHECKOUT
 from tests.support.ports import free_port
+from tests.support.releases import unpack_source
 from tests.workers.notary.test_readers import go
 
 __all__ = ["go"]
@@ -140,9 +141,8 @@ class Site:
                 file.write(f'witnesses = ["http://127.0.0.1:{port} {key}"]\n')
             self.start("witness", "witness", "serve", **config)
         self.start("axis", "serve")
-        archive = subprocess.run(["git", "archive", RELEASE], cwd=CHECKOUT, stdout=-1, check=True)
         (root / RELEASE).mkdir()
-        subprocess.run(["tar", "-x"], cwd=root / RELEASE, input=archive.stdout, check=True)
+        unpack_source(RELEASE, root / RELEASE)
         for code, source in ((COMMUNE, CHECKOUT), (OLD_COMMUNE, root / RELEASE)):
             (made,) = self.read_rows(
                 "enrollment", "new", code, "--url", self.url, "-o", f"{code}.toml"
