@@ -295,7 +295,7 @@ def postgresql_template(pytestconfig: pytest.Config, postgresql: PrivatePostgreS
         done = postgresql.folder / "template.done"
         if not done.exists():
             postgresql.drop_database(name)
-            _migrate(_sqlalchemy_url(postgresql.create_database(name)))
+            _migrate(postgresql.create_database(name))
             done.touch()
     return name
 
@@ -344,7 +344,7 @@ def sqlite_engine(tmp_path: Path, sqlite_template: Path) -> Iterator[sa.Engine]:
 @pytest.fixture
 def postgresql_engine(request: pytest.FixtureRequest, databases: Lender) -> Iterator[sa.Engine]:
     """A PostgreSQL database with all tables and their initial rows."""
-    with databases.lend(request.node) as url, use_database(_sqlalchemy_url(url)) as engine:
+    with databases.lend(request.node) as url, use_database(url) as engine:
         yield engine
 
 
@@ -395,10 +395,6 @@ def _migrate(url: str) -> None:
 
 def _new_name() -> str:
     return f"test_{uuid.uuid4().hex[:12]}"
-
-
-def _sqlalchemy_url(url: str) -> str:
-    return url.replace("postgresql://", "postgresql+psycopg://", 1)
 
 
 @contextmanager

@@ -56,13 +56,15 @@ _FILE_CREATION_LOCK: Final = threading.Lock()
 
 
 def parse_database_url(url: str) -> sa.URL:
-    """Return the parts of a database URL.
+    """Return the parts of a database URL. PostgreSQL's driver is psycopg unless one is named.
 
     Raises:
         AxisError: ``settings.invalid``: SQLAlchemy could not connect with it.
     """
     try:
         parsed = sa.make_url(url)
+        if parsed.drivername == "postgresql":  # SQLAlchemy 2.0 would choose psycopg2
+            parsed = parsed.set(drivername="postgresql+psycopg")
         parsed.get_dialect()().create_connect_args(parsed)
         if parsed.host and not parsed.host.startswith("/"):
             parsed.host.encode("idna")  # as the resolver will
@@ -85,8 +87,8 @@ def _build_url_error() -> AxisError:
 def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
     """Create an SQLAlchemy engine that connects to SQLite or PostgreSQL on first use.
 
-    ``url`` is ``sqlite:///FILE`` or ``postgresql+psycopg://…``. The most recently used connection
-    is reused first, because it has prepared the usual statements. An idle connection is checked
+    ``url`` is ``sqlite:///FILE`` or ``postgresql://…``. The most recently used connection is
+    reused first, because it has prepared the usual statements. An idle connection is checked
     before use. Errors omit parameter values because they are logged.
     """
     if url.startswith("sqlite"):

@@ -52,7 +52,7 @@ ALL = [
 
 @pytest.fixture
 def migrated(postgresql_url: str) -> sa.Engine:
-    engine = open_engine(postgresql_url.replace("postgresql://", "postgresql+psycopg://", 1))
+    engine = open_engine(postgresql_url)
     with engine.begin() as connection:
         for role in ROLES:
             connection.exec_driver_sql(

@@ -44,7 +44,7 @@ def test_an_unusable_database_is_described_without_the_drivers_words(tmp_path):
         closed.bind(("127.0.0.1", 0))
         urls = {
             f"sqlite:///{tmp_path}/axis.db": "tệp không phải là cơ sở dữ liệu SQLite",
-            f"postgresql+psycopg://127.0.0.1:{closed.getsockname()[1]}/axis": "không có máy chủ",
+            f"postgresql://127.0.0.1:{closed.getsockname()[1]}/axis": "không có máy chủ",
         }
         for url, reason in urls.items():
             with pytest.raises(DatabaseUnavailableError) as raised, transaction(open_engine(url)):

@@ -28,8 +28,7 @@ def empty(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[sa.Engine]
     if request.param == "sqlite":
         url = f"sqlite:///{tmp_path / 'empty.db'}"
     else:
-        plain: str = request.getfixturevalue("postgresql_url")
-        url = plain.replace("postgresql:", "postgresql+psycopg:")
+        url = request.getfixturevalue("postgresql_url")
     engine = open_engine(url)
     yield engine
     engine.dispose()
@@ -87,13 +86,12 @@ def test_tables_of_another_revision_are_refused(empty: sa.Engine) -> None:
 
 
 def test_a_server_that_may_forget_a_commit_is_refused(postgresql_url: str) -> None:
-    url = postgresql_url.replace("postgresql:", "postgresql+psycopg:")
-    unsafe = open_engine(f"{url}?options=-csynchronous_commit%3Doff")
+    unsafe = open_engine(f"{postgresql_url}?options=-csynchronous_commit%3Doff")
     with pytest.raises(AxisError, match=r"^store\.unsafe:") as caught:
         require_durability(unsafe)
     assert caught.value.code == "store.unsafe"
     unsafe.dispose()
-    safe = open_engine(url)
+    safe = open_engine(postgresql_url)
     require_durability(safe)
     safe.dispose()
 

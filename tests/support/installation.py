@@ -325,7 +325,7 @@ def lend_installation(
     @contextmanager
     def lend() -> Iterator[Installation]:
         with databases.lend_reused() as url, vhosts.lend_reused() as amqp_url:
-            engine = open_engine(url.replace("postgresql://", "postgresql+psycopg://", 1))
+            engine = open_engine(url)
             with close_after_use(engine):
                 yield build(tmp_path_factory.mktemp("axis"), engine, amqp_url, now=_now())
 

@@ -69,7 +69,7 @@ def run_directory_bench(args: dict[str, Any]) -> dict[str, Any]:
     offices = int(args.get("offices") or DEFAULT_OFFICE_COUNT)
     with tempfile.TemporaryDirectory(prefix="axis-bench-") as folder:
         url = args.get("database_url") or f"sqlite:///{folder}/directory.db"
-        engine = open_engine(str(url).replace("postgresql://", "postgresql+psycopg://", 1))
+        engine = open_engine(str(url))
         METADATA.create_all(engine)
         with ResourceMonitor({"bench": os.getpid()}) as watch:
             started = time.perf_counter()

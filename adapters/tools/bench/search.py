@@ -45,7 +45,7 @@ def run_search_bench(
     The keys of the results name their units.
     """
     with temporary_database(pg) as url:
-        engine = open_engine(url.replace("postgresql://", "postgresql+psycopg://", 1))
+        engine = open_engine(url)
         try:
             upgrade_schema(engine)
             results: dict[str, Any] = {"docs": bench.docs, "offices": bench.offices}

@@ -45,8 +45,7 @@ def find_unsafe_settings(database_url: str) -> list[str]:
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    url = database_url.replace("postgresql://", "postgresql+psycopg://", 1)
-    engine = open_engine(url)
+    engine = open_engine(database_url)
     try:
         with transaction(engine) as connection:
             return [

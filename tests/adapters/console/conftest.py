@@ -31,7 +31,7 @@ def world(
     """An installation with delivered documents, and its console."""
     name = f"console_{uuid.uuid4().hex[:12]}"
     url = postgresql.create_database(name, template=postgresql_template)
-    engine = open_engine(url.replace("postgresql://", "postgresql+psycopg://", 1))
+    engine = open_engine(url)
     try:
         home = tmp_path_factory.mktemp("console")
         now = datetime.now(UTC).replace(microsecond=0)

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.slow
 
 
 def query(server: PrivatePostgreSQL, statement: str) -> object:
-    engine = open_engine(server.database_url("axis").replace("://", "+psycopg://", 1))
+    engine = open_engine(server.database_url("axis"))
     try:
         with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
             result = connection.exec_driver_sql(statement)

@@ -28,7 +28,7 @@ def dump(url):
 
 def test_a_reset_database_equals_a_new_one(databases, tmp_path):
     with databases.lend_reused() as first:
-        engine = open_engine(first.replace("postgresql:", "postgresql+psycopg:"))
+        engine = open_engine(first)
         build(tmp_path, engine, "amqp://unused", now=datetime.now(UTC))
         forgotten = psycopg.connect(first)
         forgotten.execute(

@@ -220,7 +220,7 @@ async def test_each_way_to_break_the_records_is_found_and_named(
             continue
         copy = f"{template}_{number}"
         url = postgresql.create_database(copy, template=template)
-        engine = open_engine(url.replace("postgresql://", "postgresql+psycopg://", 1))
+        engine = open_engine(url)
         broken = dataclasses.replace(axis, engine=engine)
         break_(broken)
         reported = findings(broken)

@@ -301,7 +301,7 @@ def test_a_running_process_keeps_revocations_after_pg_restore(
     own_postgresql, tmp_path, monkeypatch, seed
 ):
     url, dump = own_postgresql.create_database("axis"), tmp_path / "dump"
-    with use_database(url.replace("postgresql:", "postgresql+psycopg:")) as engine:
+    with use_database(url) as engine:
         upgrade_database(engine)
     axis = Axis(tmp_path, url, monkeypatch)
 

@@ -80,7 +80,7 @@ def measure_tasks(engine: sa.Engine) -> None:
 def main(deliveries: int) -> None:
     """Print how long each part takes."""
     with TemporaryDirectory() as folder, PrivatePostgreSQL(Path(folder) / "pg") as server:
-        engine = open_engine(server.url.replace("postgresql:", "postgresql+psycopg:"))
+        engine = open_engine(server.url)
         upgrade_schema(engine)
         with engine.begin() as connection:
             for month in ("2026-09", "2026-10"):

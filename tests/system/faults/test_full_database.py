@@ -96,8 +96,7 @@ def database(disk: SmallDisk, request: pytest.FixtureRequest) -> Iterator[Databa
         server.start()
     except NoPostgreSQLError as error:
         pytest.skip(str(error))
-    url = server.create_database("full").replace("postgresql://", "postgresql+psycopg://", 1)
-    engine = open_engine(url)
+    engine = open_engine(server.create_database("full"))
     upgrade_schema(engine)
     yield Database(engine, server)
     engine.dispose()

@@ -85,7 +85,7 @@ def test_documents_are_relayed_without_a_pause_during_an_upgrade(
     machine: Machine, request: pytest.FixtureRequest
 ) -> None:
     plain = machine.postgresql.database_url("axis")
-    engine = open_engine(plain.replace("postgresql:", "postgresql+psycopg:"))
+    engine = open_engine(plain)
     request.addfinalizer(engine.dispose)
     upgrade_schema(engine)
     now = datetime.now(UTC).replace(microsecond=0)

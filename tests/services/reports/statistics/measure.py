@@ -74,7 +74,7 @@ STORIES = "insert into story select package_id, type, order_key from message"
 def main(deliveries: int) -> None:
     """Print how long each question takes."""
     with TemporaryDirectory() as folder, PrivatePostgreSQL(Path(folder) / "pg") as server:
-        engine = open_engine(server.url.replace("postgresql:", "postgresql+psycopg:"))
+        engine = open_engine(server.url)
         upgrade_schema(engine)
         end = datetime.fromisoformat(f"{MONTH}-30T12:00+07:00")
         with transaction(engine) as connection:
