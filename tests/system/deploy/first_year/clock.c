@@ -90,3 +90,11 @@ int sem_timedwait(sem_t *semaphore, const struct timespec *until) {
          (fd, path, file, flags))
 STATS()
 STATS(64)
+
+/* Programs built for glibc before 2.33, such as portable builds of Python, call these instead. */
+int __xstat64(int version, const char *path, struct stat64 *file) { return stat64(path, file); }
+int __lxstat64(int version, const char *path, struct stat64 *file) { return lstat64(path, file); }
+int __fxstat64(int version, int fd, struct stat64 *file) { return fstat64(fd, file); }
+int __fxstatat64(int version, int fd, const char *path, struct stat64 *file, int flags) {
+    return fstatat64(fd, path, file, flags);
+}
