@@ -6,16 +6,14 @@ The axis cannot restore this order, because the agent has fetched the packages i
 from __future__ import annotations
 
 import logging
-from contextlib import suppress
 
 from msgspec.structs import replace
 
-from adapters.agent.document_folders import find_delivery_folder
-from adapters.agent.folders import AgentFolders, write_file_atomically
+from adapters.agent.document_folders import find_delivery_folder, restore_spool_file
+from adapters.agent.folders import AgentFolders
 from adapters.agent.register import DocumentRegister, RegisterEntry
 from adapters.agent.spool import AgentSpool, SpooledDelivery
 from adapters.agent.summary import DocumentSummary
-from adapters.client.digests import hash_content
 
 log = logging.getLogger(__name__)
 
@@ -68,10 +66,8 @@ def repeat_overtaking_offers(
 
 
 def _restore_package(places: AgentFolders, delivery: SpooledDelivery) -> bool:
-    """Copy a package from its folder if the spool lacks it, and return whether it is available."""
-    path = places.bytes / str(delivery.facts["sha256"])
-    if not path.exists() and (folder := find_delivery_folder(places, delivery)):
-        with suppress(FileNotFoundError):
-            if hash_content(saved := folder / "goi-tin.edxml").sha256.hex() == path.name:
-                write_file_atomically(path, saved.read_bytes())
-    return path.exists()
+    """Copy a delivery's missing files from its folder, and return whether the spool has all."""
+    missing = [path for name in delivery.file_names if not (path := places.bytes / name).exists()]
+    folder = find_delivery_folder(places, delivery) if missing else None
+    copies = list(folder.glob("*")) if folder else []
+    return all(restore_spool_file(path, copies) for path in missing)

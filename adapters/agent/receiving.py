@@ -19,7 +19,7 @@ import logging
 import math
 import time
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
@@ -58,6 +58,7 @@ from adapters.agent.spool import (
     LAST_GAP,
     AgentSpool,
     SendJob,
+    SpooledAttachment,
     SpooledDelivery,
     SpooledDeliveryState,
 )
@@ -243,10 +244,10 @@ class InboxReceiver:
         self._spool.put(replace(delivery, state="done"))
 
     def _remove_bytes(self, delivery: SpooledDelivery) -> None:
-        """Delete a delivery's package file unless another job or delivery needs it."""
-        digest = str(delivery.facts["sha256"])
-        if not self._spool.is_file_needed(digest, besides=delivery.id):
-            discard_path(self._places.bytes / digest)
+        """Delete a delivery's files, except those that another job or delivery needs."""
+        for name in delivery.file_names:
+            if not self._spool.is_file_needed(name, besides=delivery.id):
+                discard_path(self._places.bytes / name)
 
     def _poll_mailbox(self, wait_s: float) -> int:
         """Poll the mailbox and record new deliveries in the spool (step 1)."""
@@ -397,7 +398,8 @@ class InboxReceiver:
             return delivery
         generated: dict[str, FileContent] = {"goi-tin.edxml": received.body, "thong-tin.txt": b""}
         overtaking = list_overtaking_entries(self._spool, delivery, summarize_envelope(envelope))
-        delivery = replace(delivery, is_overtaken=bool(overtaking))
+        parts = tuple(_describe_detached_attachments(received)) if self._offers else ()
+        delivery = replace(delivery, is_overtaken=bool(overtaking), parts=parts)
         if warning := staff_notes.describe_late_arrival(overtaking, lang):
             generated["CANH-BAO.txt"] = staff_notes.render_warning_note(warning, lang)
         taken = [*generated, *STATUS_FILE_NAMES]
@@ -444,11 +446,11 @@ class InboxReceiver:
             note = staff_notes.describe_redirection(instead, lang) if instead else ""
             note = f"{warning} {note}".strip()
             record_arrival(self._spool, delivery, received, note=note, overtaking=overtaking)
-        for part in received.parts.values():  # already copied, but a send job may need it too
-            if not self._spool.is_file_needed(part.name):
-                discard_path(part)
         delivery = replace(delivery, state="shown", tries=0)
         self._spool.put(delivery)
+        for part in received.parts.values():  # copied, but an eOffice or a send job may need it
+            if not self._spool.is_file_needed(part.name):
+                discard_path(part)
         return delivery
 
     def _find_names(self, envelope: Envelope) -> dict[str, str]:
@@ -568,6 +570,20 @@ class InboxReceiver:
         )
         log.warning(
             "could not receive a delivery; will retry", extra={"code": error.code, "tries": tries}
+        )
+
+
+def _describe_detached_attachments(received: Received) -> Iterator[SpooledAttachment]:
+    manifest = {entry.content_id: entry for entry in received.envelope.manifest}
+    for signed in received.signature.apart:
+        entry = manifest.get(signed.content_id)  # the manifest of a status is not read
+        yield SpooledAttachment(
+            content_id=signed.content_id,
+            name=entry.attachment_name if entry else None,
+            content_type=entry.content_type if entry else None,
+            digest_name=signed.digest_name,
+            digest=signed.digest.hex(),
+            size_bytes=received.parts[signed.content_id].stat().st_size,
         )
 
 

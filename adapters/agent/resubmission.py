@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import logging
 import math
-import shutil
 import time
 from collections.abc import Iterator
 from datetime import datetime, timedelta
@@ -18,20 +17,18 @@ from msgspec.structs import replace
 
 from adapters.agent.catch_up import PERIODS_KEY, SYSTEM_KEY, WARNINGS_KEY, add_to_list, read_list
 from adapters.agent.compose import build_staff_note
-from adapters.agent.document_folders import find_job_folder
-from adapters.agent.folders import AgentFolders, is_link, open_regular_file, remove_path
+from adapters.agent.document_folders import find_job_folder, restore_spool_file
+from adapters.agent.folders import AgentFolders, remove_path
 from adapters.agent.register import DocumentRegister
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import CHECK_REQUESTED, LAST_GAP, AgentSpool, SendJob
 from adapters.agent.tracking import describe_package, find_accepted_package
 from adapters.client import Client
-from adapters.client.digests import hash_content
 from adapters.client.errors import get_message_and_hint
 from adapters.client.values import LedgerGap, RecoveryState
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.model.ids import derive_package_id
-from axis.durable import open_durably
 from axis.errors import AxisError, FaultCategory
 
 log = logging.getLogger(__name__)
@@ -172,12 +169,7 @@ class PackageResubmitter:
         """Put a package or an attachment back into the spool. Return False if there is no copy."""
         target, copy = self._places.bytes / digest, self._places.copies / digest
         folder = find_job_folder(self._places, job, force_scan=not copy.exists())
-        for path in () if target.exists() else (copy, *(folder.glob("*") if folder else ())):
-            if path.is_file() and not is_link(path) and hash_content(path).sha256.hex() == digest:
-                with open_regular_file(path) as source, open_durably(target) as file:
-                    shutil.copyfileobj(source, file, 1 << 20)
-                break
-        return target.exists()
+        return restore_spool_file(target, (copy, *(folder.glob("*") if folder else ())))
 
     def iter_in_order(self, due: list[SendJob]) -> Iterator[SendJob]:
         """Yield the due jobs, beginning with the resubmitted ones in their original order.

@@ -143,6 +143,17 @@ class SendJob(msgspec.Struct, frozen=True, kw_only=True):
         return self.state in ("refused", "done") and self.package_id is None
 
 
+class SpooledAttachment(msgspec.Struct, frozen=True, kw_only=True):
+    """A detached attachment that the spool keeps for a local eOffice."""
+
+    content_id: str
+    name: str | None
+    content_type: str | None
+    digest_name: str
+    digest: str  #: hexadecimal; also the name of its file
+    size_bytes: int
+
+
 class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     """The agent's local record of a received delivery."""
 
@@ -159,6 +170,12 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     is_reopened: bool = False  #: whether the office has had a folder for it before
     state_when_gone: SpooledDeliveryState | None = None  #: its state before ``gone``
     is_overtaken: bool = False  #: whether a local eOffice may need later packages again after it
+    parts: tuple[SpooledAttachment, ...] = ()
+
+    @property
+    def file_names(self) -> list[str]:
+        """The names of its package and detached attachments in the spool."""
+        return [self.facts["sha256"], *(part.digest for part in self.parts)]
 
     @property
     def routed_at(self) -> float:

@@ -9,11 +9,10 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import shutil
-from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 from functools import partial
-from pathlib import Path
 from threading import Lock
 from typing import Final, ParamSpec, TypeVar
 from uuid import NAMESPACE_URL, UUID, uuid5
@@ -27,8 +26,9 @@ from adapters.agent.compose import PARSE_LIMITS
 from adapters.agent.context import AgentContext
 from adapters.agent.folders import write_file_atomically
 from adapters.agent.register import DocumentRegister
-from adapters.agent.spool import SendJob, SpooledDelivery
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.agent.summary import summarize_envelope
+from adapters.agent.vxp_downloads import prepare_download
 from adapters.agent.vxp_endpoint import get_vxp_system_id, load_or_create_secret
 from adapters.agent.vxp_progress import RecipientStateCache
 from adapters.agent.vxp_values import (
@@ -40,7 +40,6 @@ from adapters.agent.vxp_values import (
     to_pending_delivery,
     to_sent_package,
 )
-from adapters.client.digests import hash_content
 from adapters.gateway.addresses import get_client_address
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.response import EDXML_MEDIA_TYPE, ApiResponse
@@ -53,6 +52,7 @@ from adapters.vxp.backend import (
     VxpSubmissionResult,
 )
 from adapters.vxp.codes import to_vxp_error
+from adapters.vxp.errors import check_inlined_size, describe_excess_size
 from adapters.vxp.signature import SignedParameters, verify_signed_headers
 from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.transport.lanes import PriorityLane
@@ -76,7 +76,6 @@ MAX_CONCURRENT_UPLOADS: Final = 5  #: the local system may use four of them
 BODY_READ_TIMEOUT_S: Final = 30.0
 #: Refused packages up to this size are diagnosed for all their errors.
 MAX_DIAGNOSED_BYTES: Final = 1024 * 1024
-CHUNK_BYTES: Final = 256 * 1024
 
 
 class SpoolVxpBackend:
@@ -210,10 +209,10 @@ class SpoolVxpBackend:
         self, system_id: str, delivery_id: UUID, scope: Scope
     ) -> tuple[int, ApiResponse]:
         """Mark a delivery as fetched and return its size and content."""
-        size = await self.in_thread(self._mark_fetched, delivery_id)
+        size, chunks = await self.in_thread(self._start_download, delivery_id)
         name = format_content_disposition(f"{delivery_id}.edxml")
         answer = ApiResponse(
-            body=self._stream_body(delivery_id),
+            body=self._stream(chunks),
             length=size,
             headers={"content-type": EDXML_MEDIA_TYPE, "content-disposition": name},
         )
@@ -305,7 +304,7 @@ class SpoolVxpBackend:
     def _list_pending(self) -> list[VxpPendingDelivery]:
         with self._agent.open_spool() as spool:
             found = spool.list_due(SpooledDelivery, ("offered",), float("inf"))
-            notes = {delivery.id: read_attachment_summary(spool, delivery.id) for delivery in found}
+            notes = {delivery.id: self._describe_content(spool, delivery) for delivery in found}
         urgent = [
             delivery
             for delivery in found
@@ -322,41 +321,32 @@ class SpoolVxpBackend:
             for delivery in sorted(part, key=lambda delivery: str(delivery.facts.get("routed_at")))
         ]
 
-    def _mark_fetched(self, delivery_id: UUID) -> int:
+    def _describe_content(self, spool: AgentSpool, delivery: SpooledDelivery) -> str | None:
+        """Return why a delivery cannot be downloaded, or else its signature report."""
+        size_bytes, limit = delivery.facts["size_bytes"], self.bounds.package_bytes
+        excess = describe_excess_size(size_bytes, delivery.parts, limit=limit)
+        return excess or read_attachment_summary(spool, delivery.id)
+
+    def _start_download(self, delivery_id: UUID) -> tuple[int, Iterator[bytes]]:
         with self._agent.open_spool() as spool:
             delivery = self._require_delivery(
                 spool.find(SpooledDelivery, str(delivery_id)), delivery_id
             )
             get_next_state(get_visible_state(delivery), DeliveryEvent.FETCH)
-            path = self._get_body_path(delivery)
-            if delivery.state not in FETCHABLE_STATES or not path.exists():
+            if delivery.state not in FETCHABLE_STATES:
                 raise AxisError("delivery.purged", delivery_id=str(delivery_id))
-            found = hash_content(path)
-            if found.sha256.hex() != delivery.facts["sha256"]:
-                raise AxisError(
-                    "body.corrupt",
-                    digest=str(delivery.facts["sha256"])[:12],
-                    got=found.sha256.hex()[:12],
-                )
+            size_bytes = delivery.facts["size_bytes"]
+            check_inlined_size(size_bytes, delivery.parts, limit=self.bounds.package_bytes)
+            download = prepare_download(delivery, self._agent.places.bytes)
             with spool.transaction():
                 now = spool.find(SpooledDelivery, delivery.id)
                 if now is not None and now.state == "offered" and now.given_at is None:
                     spool.put(replace(now, given_at=self.now().isoformat()))
-        return found.size_bytes
+        return download
 
-    async def _stream_body(self, delivery_id: UUID) -> AsyncIterator[bytes]:
-        def begin() -> Path:
-            with self._agent.open_spool() as spool:
-                return self._get_body_path(
-                    self._require_delivery(
-                        spool.find(SpooledDelivery, str(delivery_id)), delivery_id
-                    )
-                )
-
-        file = (await self.in_thread(begin)).open("rb")
-        with file:
-            while piece := await self.in_thread(file.read, CHUNK_BYTES):
-                yield piece
+    async def _stream(self, chunks: Iterator[bytes]) -> AsyncIterator[bytes]:
+        while chunk := await self.in_thread(next, chunks, b""):
+            yield chunk
 
     def _save_result(self, delivery_id: UUID, result: DeliveryResult, why: str | None) -> None:
         step = DeliveryEvent.CONFIRM if result is DeliveryResult.DONE else DeliveryEvent.REFUSE
@@ -392,9 +382,6 @@ class SpoolVxpBackend:
             name = get_vxp_system_id(self._agent.settings)
             raise DeliveryUnknownError(delivery_id=str(delivery_id), system_id=name)
         return delivery
-
-    def _get_body_path(self, delivery: SpooledDelivery) -> Path:
-        return self._agent.places.bytes / str(delivery.facts["sha256"])
 
 
 def _build_job(package_id: UUID, envelope: Envelope, digest: str) -> SendJob:

@@ -29,7 +29,8 @@ from adapters.vxp.client import (
     VxpUnreachableError,
     parse_vxp_time,
 )
-from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
+from adapters.vxp.errors import check_inlined_size
+from adapters.vxp.inlining import iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
 from axis.delivery.model.document import is_update
 from axis.delivery.national.outcomes import begin_upload

@@ -28,8 +28,8 @@ from adapters.vxp.backend import (
     VxpSubmissionResult,
 )
 from adapters.vxp.codes import to_vxp_error
-from adapters.vxp.errors import AttachmentsTooLargeError
-from adapters.vxp.inlining import check_inlined_size, make_inlined_response
+from adapters.vxp.errors import AttachmentsTooLargeError, check_inlined_size, describe_excess_size
+from adapters.vxp.inlining import make_inlined_response
 from adapters.vxp.signature import SignedParameters, verify_signed_headers
 from axis.delivery.model.values import DeliveryWithBody, ListedDelivery
 from axis.delivery.transport.causes import VXP_DOOR
@@ -365,10 +365,8 @@ class AxisVxpBackend:
 
         The warning reports oversized attachments or a duplicate DocumentId.
         """
-        try:
-            check_inlined_size(waiting.size_bytes, parts, limit=self.bounds.package_bytes)
-        except AttachmentsTooLargeError as error:
-            return f"{error.refusal.text('vi')} → {error.refusal.hint('vi')}"
+        if note := describe_excess_size(waiting.size_bytes, parts, limit=self.bounds.package_bytes):
+            return note
         return None if waiting.earlier_package_id is None else DUPLICATE_ID_TEXT
 
     def _build_request(self, scope: Scope) -> RestRequest:

@@ -15,11 +15,9 @@ from adapters.gateway.admission import get_ticket
 from adapters.gateway.downloads import parse_range_header
 from adapters.gateway.request import RestRequest
 from adapters.gateway.response import ApiResponse
-from adapters.vxp.errors import AttachmentsTooLargeError
 from axis.envelope.inlining import (
     build_attachment_prefix,
     compute_base64_length,
-    compute_max_inlined_size,
     encode_base64_chunks,
     find_insertion_point,
     get_attachment_suffix,
@@ -39,19 +37,6 @@ class _FileSegment:
 
     size_bytes: int
     read: Callable[[int], Iterator[bytes]]  #: reads from an offset on
-
-
-def check_inlined_size(
-    size_bytes: int, parts: Sequence[PackageAttachmentRecord], *, limit: int
-) -> None:
-    """Check that a package stays within the size limit once its attachments are inlined.
-
-    Raises:
-        AttachmentsTooLargeError: it is too large.
-    """
-    whole = compute_max_inlined_size(size_bytes, (part.size_bytes for part in parts))
-    if parts and whole > limit:
-        raise AttachmentsTooLargeError(got=whole, limit=limit, parts=len(parts))
 
 
 async def make_inlined_response(
