@@ -179,3 +179,10 @@ def restore_spool_file(target: Path, copies: Iterable[Path]) -> bool:
                 shutil.copyfileobj(source, file, 1 << 20)
             break
     return target.exists()
+
+
+def restore_delivery_file(places: AgentFolders, delivery: SpooledDelivery, digest: str) -> bool:
+    """Copy a file from a delivery's folder if the spool lacks it. Return whether it exists."""
+    target = places.bytes / digest
+    folder = None if target.exists() else find_delivery_folder(places, delivery)
+    return restore_spool_file(target, folder.glob("*") if folder else ())

@@ -9,7 +9,7 @@ import logging
 
 from msgspec.structs import replace
 
-from adapters.agent.document_folders import find_delivery_folder, restore_spool_file
+from adapters.agent.document_folders import restore_delivery_file
 from adapters.agent.folders import AgentFolders
 from adapters.agent.register import DocumentRegister, RegisterEntry
 from adapters.agent.spool import AgentSpool, SpooledDelivery
@@ -58,16 +58,8 @@ def repeat_overtaking_offers(
     if any(each.state in ("offered", "agreed", "declined", "confirmed") for each in others):
         return False
     for each in (each for each in taken if each.state in ("stored", "done", "refused")):
-        if _restore_package(places, each):
+        if restore_delivery_file(places, each, each.facts["sha256"]):
             spool.put(replace(each, state="offered", given_at=None))
         else:
             log.warning("could not offer a deleted package again", extra={"id": each.id})
     return True
-
-
-def _restore_package(places: AgentFolders, delivery: SpooledDelivery) -> bool:
-    """Copy a delivery's missing files from its folder, and return whether the spool has all."""
-    missing = [path for name in delivery.file_names if not (path := places.bytes / name).exists()]
-    folder = find_delivery_folder(places, delivery) if missing else None
-    copies = list(folder.glob("*")) if folder else []
-    return all(restore_spool_file(path, copies) for path in missing)

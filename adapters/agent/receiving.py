@@ -19,7 +19,7 @@ import logging
 import math
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
@@ -58,7 +58,6 @@ from adapters.agent.spool import (
     LAST_GAP,
     AgentSpool,
     SendJob,
-    SpooledAttachment,
     SpooledDelivery,
     SpooledDeliveryState,
 )
@@ -66,6 +65,7 @@ from adapters.agent.summary import summarize_envelope
 from adapters.agent.tracking import find_office_names, name_receipts
 from adapters.agent.trust_refresh import read_trust_state
 from adapters.agent.unpack import extract_attachments
+from adapters.agent.vxp_downloads import describe_attachments
 from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
 from adapters.client.files import get_reporting_office
@@ -245,7 +245,7 @@ class InboxReceiver:
 
     def _remove_bytes(self, delivery: SpooledDelivery) -> None:
         """Delete a delivery's files, except those that another job or delivery needs."""
-        for name in delivery.file_names:
+        for name in (delivery.facts["sha256"], *(part.digest for part in delivery.parts)):
             if not self._spool.is_file_needed(name, besides=delivery.id):
                 discard_path(self._places.bytes / name)
 
@@ -398,7 +398,7 @@ class InboxReceiver:
             return delivery
         generated: dict[str, FileContent] = {"goi-tin.edxml": received.body, "thong-tin.txt": b""}
         overtaking = list_overtaking_entries(self._spool, delivery, summarize_envelope(envelope))
-        parts = tuple(_describe_detached_attachments(received)) if self._offers else ()
+        parts = describe_attachments(received.parts) if self._offers else ()
         delivery = replace(delivery, is_overtaken=bool(overtaking), parts=parts)
         if warning := staff_notes.describe_late_arrival(overtaking, lang):
             generated["CANH-BAO.txt"] = staff_notes.render_warning_note(warning, lang)
@@ -570,20 +570,6 @@ class InboxReceiver:
         )
         log.warning(
             "could not receive a delivery; will retry", extra={"code": error.code, "tries": tries}
-        )
-
-
-def _describe_detached_attachments(received: Received) -> Iterator[SpooledAttachment]:
-    manifest = {entry.content_id: entry for entry in received.envelope.manifest}
-    for signed in received.signature.apart:
-        entry = manifest.get(signed.content_id)  # the manifest of a status is not read
-        yield SpooledAttachment(
-            content_id=signed.content_id,
-            name=entry.attachment_name if entry else None,
-            content_type=entry.content_type if entry else None,
-            digest_name=signed.digest_name,
-            digest=signed.digest.hex(),
-            size_bytes=received.parts[signed.content_id].stat().st_size,
         )
 
 

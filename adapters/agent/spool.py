@@ -146,10 +146,6 @@ class SendJob(msgspec.Struct, frozen=True, kw_only=True):
 class SpooledAttachment(msgspec.Struct, frozen=True, kw_only=True):
     """A detached attachment that the spool keeps for a local eOffice."""
 
-    content_id: str
-    name: str | None
-    content_type: str | None
-    digest_name: str
     digest: str  #: hexadecimal; also the name of its file
     size_bytes: int
 
@@ -171,11 +167,6 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     state_when_gone: SpooledDeliveryState | None = None  #: its state before ``gone``
     is_overtaken: bool = False  #: whether a local eOffice may need later packages again after it
     parts: tuple[SpooledAttachment, ...] = ()
-
-    @property
-    def file_names(self) -> list[str]:
-        """The names of its package and detached attachments in the spool."""
-        return [self.facts["sha256"], *(part.digest for part in self.parts)]
 
     @property
     def routed_at(self) -> float:

@@ -1,17 +1,23 @@
 """Give a local eOffice system a package with its detached attachments inside it.
 
 VXP clients can receive attachments only inside the file; see :mod:`axis.envelope.inlining`.
+The package itself says which files it needs. The spool's record may lack them, if the package
+arrived before the VXP API was enabled or with an earlier version.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 
-from adapters.agent.spool import SpooledDelivery
+from adapters.agent.document_folders import restore_delivery_file
+from adapters.agent.folders import AgentFolders
+from adapters.agent.spool import SpooledAttachment, SpooledDelivery
 from adapters.client.exchange import CHUNK_BYTES
+from adapters.client.trust import CLIENT_PARSE_LIMITS
+from adapters.vxp.errors import check_inlined_size
 from axis.envelope.inlining import (
     build_attachment_prefix,
     compute_base64_length,
@@ -19,42 +25,78 @@ from axis.envelope.inlining import (
     find_insertion_point,
     get_attachment_suffix,
 )
+from axis.envelope.types.registry import load_bundled_types
+from axis.envelope.values import ManifestReference
 from axis.errors import AxisError
+from axis.trust.inspection.inspect import inspect_package
 
 
-def prepare_download(delivery: SpooledDelivery, folder: Path) -> tuple[int, Iterator[bytes]]:
-    """Verify a delivery's files in the spool's folder, and return the size and the content.
+def prepare_download(
+    delivery: SpooledDelivery, places: AgentFolders, *, limit: int
+) -> tuple[int, Iterator[bytes]]:
+    """Verify a delivery's files, and return the size and content of the complete package.
 
     Raises:
-        AxisError: a file is missing or damaged.
+        AxisError: a file is missing or damaged, or the result would exceed ``limit`` bytes.
     """
-    body = _verify_file(delivery, folder / delivery.facts["sha256"], "sha256")
-    if not delivery.parts:
-        return body.stat().st_size, _read_chunks(body)
+    body = _require_file(delivery, places, delivery.facts["sha256"], "sha256")
     package = body.read_bytes()
+    inspection = inspect_package(
+        package, limits=CLIENT_PARSE_LIMITS, second_opinion=False, types=load_bundled_types()
+    )
+    envelope = inspection.envelope
+    inline = {attachment.content_id for attachment in envelope.attachments}
+    detached = [entry for entry in envelope.manifest if entry.content_id not in inline]
+    if not detached:
+        return len(package), _read_chunks(body)
+
+    files = {
+        signed.content_id: _require_file(delivery, places, signed.digest.hex(), signed.digest_name)
+        for signed in (inspection.weak or inspection.verified()).apart
+    }
+    check_inlined_size(len(package), describe_attachments(files), limit=limit)
+    sections = _list_sections(package, detached, files)
+    return sum(map(_measure_section, sections)), _iter_sections(sections)
+
+
+def describe_attachments(files: Mapping[str, Path]) -> tuple[SpooledAttachment, ...]:
+    """Return the spool's records of detached attachments, whose files are given by ContentId."""
+    return tuple(
+        SpooledAttachment(digest=path.name, size_bytes=path.stat().st_size)
+        for path in files.values()
+    )
+
+
+def _require_file(
+    delivery: SpooledDelivery, places: AgentFolders, digest: str, digest_name: str
+) -> Path:
+    if not restore_delivery_file(places, delivery, digest):
+        raise AxisError("agent.file-missing", delivery_id=delivery.id)
+    with (path := places.bytes / digest).open("rb") as file:
+        found = hashlib.file_digest(file, digest_name).hexdigest()
+    if found != digest:
+        raise AxisError("body.corrupt", digest=digest[:12], got=found[:12])
+    return path
+
+
+def _list_sections(
+    package: bytes, detached: Sequence[ManifestReference], files: Mapping[str, Path]
+) -> list[bytes | Path]:
+    """Return the complete package as literal bytes, and files to be encoded as Base64."""
     seam = find_insertion_point([package])
     sections: list[bytes | Path] = [package[: seam.start], seam.before]
-    for part in delivery.parts:
-        sections += [
-            build_attachment_prefix(seam, part.content_id, part.name, part.content_type),
-            _verify_file(delivery, folder / part.digest, part.digest_name),
-            get_attachment_suffix(),
-        ]
-    sections += [seam.after, package[seam.end :]]
-    size = sum(len(section) for section in sections if isinstance(section, bytes))
-    size += sum(compute_base64_length(part.size_bytes) for part in delivery.parts)
-    return size, _iter_sections(sections)
+    for entry in detached:
+        prefix = build_attachment_prefix(
+            seam, entry.content_id, entry.attachment_name, entry.content_type
+        )
+        sections += [prefix, files[entry.content_id], get_attachment_suffix()]
+    return [*sections, seam.after, package[seam.end :]]
 
 
-def _verify_file(delivery: SpooledDelivery, path: Path, digest_name: str) -> Path:
-    """Return the path of a file after comparing its content with its name, which is its digest."""
-    if not path.exists():
-        raise AxisError("delivery.purged", delivery_id=delivery.id)
-    with path.open("rb") as file:
-        found = hashlib.file_digest(file, digest_name).hexdigest()
-    if found != path.name:
-        raise AxisError("body.corrupt", digest=path.name[:12], got=found[:12])
-    return path
+def _measure_section(section: bytes | Path) -> int:
+    if isinstance(section, Path):
+        return compute_base64_length(section.stat().st_size)
+    return len(section)
 
 
 def _iter_sections(sections: Sequence[bytes | Path]) -> Iterator[bytes]:

@@ -52,7 +52,7 @@ from adapters.vxp.backend import (
     VxpSubmissionResult,
 )
 from adapters.vxp.codes import to_vxp_error
-from adapters.vxp.errors import check_inlined_size, describe_excess_size
+from adapters.vxp.errors import describe_excess_size
 from adapters.vxp.signature import SignedParameters, verify_signed_headers
 from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.transport.lanes import PriorityLane
@@ -335,9 +335,8 @@ class SpoolVxpBackend:
             get_next_state(get_visible_state(delivery), DeliveryEvent.FETCH)
             if delivery.state not in FETCHABLE_STATES:
                 raise AxisError("delivery.purged", delivery_id=str(delivery_id))
-            size_bytes = delivery.facts["size_bytes"]
-            check_inlined_size(size_bytes, delivery.parts, limit=self.bounds.package_bytes)
-            download = prepare_download(delivery, self._agent.places.bytes)
+            limit = self.bounds.package_bytes
+            download = prepare_download(delivery, self._agent.places, limit=limit)
             with spool.transaction():
                 now = spool.find(SpooledDelivery, delivery.id)
                 if now is not None and now.state == "offered" and now.given_at is None:

@@ -24,7 +24,7 @@ from axis.trust.values import SignatureShape
 from tests.adapters.agent.exchanges import build_change, sign
 from tests.adapters.agent.local_eoffice import SETTINGS, until, working
 from tests.adapters.agent.test_late_arrivals import distrust
-from tests.support.agent import open_office, states
+from tests.support.agent import is_done, open_office, states
 from tests.support.documents import G22, H41, document
 
 pytestmark = pytest.mark.system
@@ -96,7 +96,7 @@ async def test_a_download_has_all_attachments_although_the_inbox_is_empty(tmp_pa
     assert not list(receiver.agent.places.bytes.iterdir())
 
 
-@pytest.mark.parametrize("code", ["vxp.parts-too-large", "body.corrupt", "delivery.purged"])
+@pytest.mark.parametrize("code", ["vxp.parts-too-large", "body.corrupt", "agent.file-missing"])
 async def test_an_incomplete_document_is_neither_served_nor_confirmed(tmp_path, world, code):
     content = b"x" * 2_000_000
     is_too_large = code == "vxp.parts-too-large"
@@ -110,13 +110,28 @@ async def test_an_incomplete_document_is_neither_served_nor_confirmed(tmp_path, 
         kept = receiver.agent.places.bytes / sha256(content).hexdigest()
         if code == "body.corrupt":
             kept.write_bytes(content.upper())
-        elif code == "delivery.purged":
+        elif code == "agent.file-missing":
             kept.unlink()
+            (receiver.only("inbox") / "scan.bin").write_bytes(b"edited")
         answer = await eoffice.ask("getEdoc", docId=offer["docId"])
         assert answer["ErrorDesc"].endswith(f"[{code}]")
         answer = await eoffice.ask("updateStatus", docId=offer["docId"], status="done")
         assert answer["ErrorDesc"].endswith("[delivery.transition]")
-    assert (receiver.only("inbox") / "scan.bin").read_bytes() == content
+
+
+async def test_attachments_that_the_spool_never_recorded_come_from_the_inbox(tmp_path, world):
+    """Version 1.2.0 recorded none, and neither does an agent without the VXP API."""
+    files = {"a.bin": b"first", "b.bin": b"second"}
+    send(world, tmp_path, document(), files)
+    receiver = open_receiver(tmp_path, world)
+    receiver.take(until=lambda: is_done(receiver))
+    assert not list(receiver.agent.places.bytes.iterdir())
+    with receiver.open_spool() as spool:
+        (delivery,) = spool.list_all(SpooledDelivery)
+        spool.put(replace(delivery, state="offered"))
+    with working(receiver) as eoffice:
+        answer = await eoffice.ask("getEdoc", docId=delivery.id)
+    assert read_attachments(base64.b64decode(answer["data"])) == files
 
 
 def test_an_update_that_is_offered_again_has_its_attachments(tmp_path, world):
@@ -128,7 +143,7 @@ def test_an_update_that_is_offered_again_has_its_attachments(tmp_path, world):
         with agent.open_receiver() as inbox, agent.open_spool() as spool:
             inbox.run_once()
             for each in spool.list_due(SpooledDelivery, ("offered",), float("inf")):
-                _, chunks = prepare_download(each, agent.places.bytes)
+                _, chunks = prepare_download(each, agent.places, limit=SETTINGS.package_bytes)
                 found.append(read_attachments(b"".join(chunks)))
                 spool.put(replace(each, state="agreed", given_at=datetime.now(UTC).isoformat()))
             inbox.settle()
