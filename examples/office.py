@@ -54,7 +54,7 @@ class Office:
         A delivery is confirmed when the caller asks for the next one; it does not come again then.
         """
         for delivery in self.client.mailbox(wait_s=IDLE_S, forever=False):
-            yield delivery, self.client.fetch(delivery)
+            yield delivery, self.client.fetch(delivery, folder=self.folder)
             self.client.confirm(delivery)
 
 

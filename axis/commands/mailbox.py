@@ -154,12 +154,11 @@ def fetch(
         system_id=system_id,
         now=datetime.now(UTC),
     )
-    if output == Path("-"):
-        sys.stdout.buffer.write(body)
-        if folder is None:
-            return
     target = output or Path(f"{delivery_id}.edxml")
-    if output != Path("-"):
+    is_piped = output == Path("-")
+    if is_piped:
+        sys.stdout.buffer.write(body)
+    else:
         write_output_file(target, body)
     downloaded = _download_attachments(
         session,
@@ -169,9 +168,7 @@ def fetch(
         delivery_id=delivery_id,
         system_id=system_id,
     )
-    if output == Path("-"):
-        return
-    if as_json:
+    if as_json and not is_piped:
         print_json_object(
             {
                 "delivery_id": delivery.id,
@@ -182,14 +179,15 @@ def fetch(
                 "parts": downloaded,
             }
         )
-    else:
-        for attachment in downloaded:
-            print_message(
-                "saved attachment {file} ({size_bytes} bytes); original name: {name}",
-                file=attachment["file"],
-                size_bytes=attachment["size_bytes"],
-                name=attachment["name"] or translate("not specified"),
-            )
+        return
+    for attachment in downloaded:
+        print_message(
+            "saved attachment {file} ({size_bytes} bytes); original name: {name}",
+            file=attachment["file"],
+            size_bytes=attachment["size_bytes"],
+            name=attachment["name"] or translate("not specified"),
+        )
+    if not is_piped:
         print_message(
             "saved {target} ({size_bytes} bytes); confirm the delivery once the file is "
             "safely stored",

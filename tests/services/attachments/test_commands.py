@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import json
 from pathlib import Path
@@ -15,7 +16,7 @@ from axis.store.trust import insert_certificate, insert_certificate_binding
 from axis.trust.pki import KeyKind, issue_certificate
 from axis.workers.relay.run import run_relay_worker
 from axis.workers.serve.supervise import ProcessSupervisor
-from tests.support.commands import axis_command
+from tests.support.commands import axis_command, call
 from tests.support.documents import G22, H14, document, package
 from tests.support.installation import Installation, _now
 
@@ -80,6 +81,10 @@ def test_attachments_travel_apart_from_file_to_file(axis_on_postgresql: Installa
     again = axis_command(axis, "envelope", "verify", str(home / "taken.edxml"), "--pin", str(pem),
                          "--attachment", f"1={part['file']}")  # fmt: skip
     assert again.returncode == 0
+    with contextlib.chdir(home):
+        piped = call(axis, "fetch", waits["delivery_id"], "--system", "khac", "-o", "-")
+    assert piped.stdout_bytes == signed.read_bytes()
+    assert (home / f"{waits['delivery_id']}.parts/001-van-ban.pdf").read_bytes() == CONTENT
 
     story = json.loads(axis_command(axis, "trace", waits["package_id"], "--json").stdout)
     assert [listed["sha256"] for listed in story["parts"]] == [part["sha256"]]
