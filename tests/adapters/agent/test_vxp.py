@@ -33,7 +33,7 @@ from axis.store.directory_changes import update_directory
 from cli import axis
 from tests.adapters.agent.local_eoffice import SETTINGS, client_of, process, until, working
 from tests.support.agent import Office, open_office
-from tests.support.documents import G22, H41, document, package, status
+from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import build
 from tests.support.ports import free_port
 from tests.support.running_axis import Running, gateway, running
@@ -202,6 +202,8 @@ async def test_what_was_put_right_passes_when_the_same_file_comes_again(
             spool.put(replace(job, told=replace(job.told, code="signature.value-mismatch")))
             assert (await client.send(UNSIGNED))["status"] == "FAIL"
             spool.put(job)
+        for code in (H14, "000.00.00.G17", "28.22.H17"):  # an agent's system has only one office
+            assign(own_world, "nghean", code)
         assign(own_world, "khac", G22)
         assert (await client.send(UNSIGNED))["DocId"] == first["DocId"]
         await until(state, lambda status: status == "done")
