@@ -9,10 +9,9 @@ from __future__ import annotations
 import hashlib
 import os
 import re
-import shutil
 import threading
 import time
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -21,8 +20,6 @@ from typing import Final, Generic, TypeVar
 from adapters.agent.folders import AgentFolders, is_link, is_staff_link, open_regular_file
 from adapters.agent.outbox import AGENT_PACKAGE_NAMES
 from adapters.agent.spool import SendJob, SpooledDelivery
-from adapters.client.digests import hash_content
-from axis.durable import open_durably
 
 T = TypeVar("T")
 
@@ -169,20 +166,3 @@ def find_job_folder(places: AgentFolders, job: SendJob, *, force_scan: bool = Fa
     parent = places.rejected if job.is_refused else places.sent
     ids = (job.id, job.came) if job.is_refused else (job.sha256,)
     return _get_index(places.home).find(parent / job.target, ids, force_scan=force_scan)
-
-
-def restore_spool_file(target: Path, copies: Iterable[Path]) -> bool:
-    """Restore a missing file from a copy whose SHA-256 is its name. Return whether it exists."""
-    for path in () if target.exists() else copies:
-        if path.is_file() and not is_link(path) and hash_content(path).sha256.hex() == target.name:
-            with open_regular_file(path) as source, open_durably(target) as file:
-                shutil.copyfileobj(source, file, 1 << 20)
-            break
-    return target.exists()
-
-
-def restore_delivery_file(places: AgentFolders, delivery: SpooledDelivery, digest: str) -> bool:
-    """Copy a file from a delivery's folder if the spool lacks it. Return whether it exists."""
-    target = places.bytes / digest
-    folder = None if target.exists() else find_delivery_folder(places, delivery)
-    return restore_spool_file(target, folder.glob("*") if folder else ())

@@ -9,10 +9,10 @@ import logging
 
 from msgspec.structs import replace
 
-from adapters.agent.document_folders import restore_delivery_file
 from adapters.agent.folders import AgentFolders
 from adapters.agent.register import DocumentRegister, RegisterEntry
 from adapters.agent.spool import AgentSpool, SpooledDelivery
+from adapters.agent.spool_files import restore_delivery_file
 from adapters.agent.summary import DocumentSummary
 
 log = logging.getLogger(__name__)

@@ -61,11 +61,11 @@ from adapters.agent.spool import (
     SpooledDelivery,
     SpooledDeliveryState,
 )
+from adapters.agent.spool_files import describe_attachments
 from adapters.agent.summary import summarize_envelope
 from adapters.agent.tracking import find_office_names, name_receipts
 from adapters.agent.trust_refresh import read_trust_state
 from adapters.agent.unpack import extract_attachments
-from adapters.agent.vxp_downloads import describe_attachments
 from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
 from adapters.client.files import get_reporting_office

@@ -17,12 +17,13 @@ from msgspec.structs import replace
 
 from adapters.agent.catch_up import PERIODS_KEY, SYSTEM_KEY, WARNINGS_KEY, add_to_list, read_list
 from adapters.agent.compose import build_staff_note
-from adapters.agent.document_folders import find_job_folder, restore_spool_file
+from adapters.agent.document_folders import find_job_folder
 from adapters.agent.folders import AgentFolders, remove_path
 from adapters.agent.register import DocumentRegister
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import CHECK_REQUESTED, LAST_GAP, AgentSpool, SendJob
+from adapters.agent.spool_files import restore_spool_file
 from adapters.agent.tracking import describe_package, find_accepted_package
 from adapters.client import Client
 from adapters.client.errors import get_message_and_hint

@@ -166,7 +166,7 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     is_reopened: bool = False  #: whether the office has had a folder for it before
     state_when_gone: SpooledDeliveryState | None = None  #: its state before ``gone``
     is_overtaken: bool = False  #: whether a local eOffice may need later packages again after it
-    parts: tuple[SpooledAttachment, ...] = ()
+    parts: tuple[SpooledAttachment, ...] = ()  #: detached attachments kept for a local eOffice
 
     @property
     def routed_at(self) -> float:

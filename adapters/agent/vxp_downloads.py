@@ -1,21 +1,21 @@
-"""Give a local eOffice system a package with its detached attachments inside it.
+"""Inline a package's detached attachments for a local eOffice system.
 
 VXP clients can receive attachments only inside the file; see :mod:`axis.envelope.inlining`.
-The package itself says which files it needs. The spool's record may lack them, if the package
-arrived before the VXP API was enabled or with an earlier version.
+The attachments are listed from the package, because a delivery's record in the spool may omit
+them, for example if it arrived while the VXP API was disabled.
 """
 
 from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterator, Mapping, Sequence
-from functools import partial
 from pathlib import Path
 
-from adapters.agent.document_folders import restore_delivery_file
 from adapters.agent.folders import AgentFolders
-from adapters.agent.spool import SpooledAttachment, SpooledDelivery
-from adapters.client.exchange import CHUNK_BYTES
+from adapters.agent.spool import SpooledDelivery
+from adapters.agent.spool_files import describe_attachments, restore_delivery_file
+from adapters.client.exchange import UploadSource
+from adapters.client.files import iter_file_chunks
 from adapters.client.trust import CLIENT_PARSE_LIMITS
 from adapters.vxp.errors import check_inlined_size
 from axis.envelope.inlining import (
@@ -59,14 +59,6 @@ def prepare_download(
     return sum(map(_measure_section, sections)), _iter_sections(sections)
 
 
-def describe_attachments(files: Mapping[str, Path]) -> tuple[SpooledAttachment, ...]:
-    """Return the spool's records of detached attachments, whose files are given by ContentId."""
-    return tuple(
-        SpooledAttachment(digest=path.name, size_bytes=path.stat().st_size)
-        for path in files.values()
-    )
-
-
 def _require_file(
     delivery: SpooledDelivery, places: AgentFolders, digest: str, digest_name: str
 ) -> Path:
@@ -108,5 +100,4 @@ def _iter_sections(sections: Sequence[bytes | Path]) -> Iterator[bytes]:
 
 
 def _read_chunks(path: Path) -> Iterator[bytes]:
-    with path.open("rb") as file:
-        yield from iter(partial(file.read, CHUNK_BYTES), b"")
+    return iter_file_chunks(UploadSource(what=path, length=path.stat().st_size))

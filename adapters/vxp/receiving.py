@@ -41,7 +41,7 @@ async def list_received_documents(request: VxpRequest) -> ApiResponse:
 async def get_document_base64(request: VxpRequest) -> ApiResponse:
     """Stream a delivered package as Base64 inside a JSON response.
 
-    Memory use does not depend on the size of the package.
+    The encoding uses constant memory.
     """
     size, response = await _fetch_delivery(request)
     length = len(_build_json_prefix()) + 4 * ((size + 2) // _BASE64_GROUP_BYTES) + len(_JSON_SUFFIX)

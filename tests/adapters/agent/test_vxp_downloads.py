@@ -1,4 +1,4 @@
-"""An eOffice behind an agent gets every attachment of a document, or is told why it cannot."""
+"""The agent's VXP downloads include all attachments, or fail with an error."""
 
 from __future__ import annotations
 
